@@ -13,7 +13,7 @@
  *
  * Output: each SSL_write sends one record. TCP_CORK lets the kernel put several into one packet.
  *
- * An unfinished handshake takes up to 64 KiB. So at most UNFINISHED_MAX clients have begun one, and
+ * An unfinished handshake takes up to 68 KiB. So at most UNFINISHED_MAX clients have begun one, and
  * the others wait in listeners->handshakes. A handshake that takes longer than a second is ended if
  * others wait for its place.
  */

@@ -27,6 +27,7 @@ struct files {
     struct out own, trusted; /* PEM, with a NUL at the end */
     EVP_PKEY *key;           /* of the client */
     X509 *certificate;
+    const char *groups; /* that the client offers for the key exchange; NULL: those of the system */
 };
 
 /* Make a certificate that is its own authority, and allows everything. */
@@ -115,6 +116,8 @@ static void link_open(
     cr_assert(SSL_CTX_use_PrivateKey(link->client_context, files->key));
     for (int i = 0; i < certificates; i++)
         cr_assert(SSL_CTX_add1_chain_cert(link->client_context, files->certificate));
+    if (files->groups)
+        cr_assert(SSL_CTX_set1_groups_list(link->client_context, files->groups));
     link->client = SSL_new(link->client_context);
     SSL_set_bio(link->client, BIO_new(BIO_s_mem()), BIO_new(BIO_s_mem()));
     SSL_set_connect_state(link->client);
@@ -212,11 +215,15 @@ TEST(tls_memory, is_limited_wherever_the_client_stops)
         { "TLSv1.2", TLS_HANDSHAKE_MEMORY_MAX + TLS_PROOF_MEMORY_MAX },
         { "TLSv1.3", TLS_HANDSHAKE_MEMORY_MAX },
     };
+    /* The client chooses the curve. TLS 1.2 also needs that of the certificates in the list. */
+    static const char *const groups[] = { "X25519:P-256", "P-256", "P-384:P-256", "P-521:P-256" };
     struct files files;
     int64_t open;
     files_make(&files);
-    for (size_t i = 0; i < ARRAY_COUNT(protocols); i++) {
+    for (size_t n = 0; n < ARRAY_COUNT(protocols) * ARRAY_COUNT(groups); n++) {
+        size_t i = n % ARRAY_COUNT(protocols);
         const char *name = protocols[i].name;
+        files.groups = groups[n / ARRAY_COUNT(protocols)];
         struct tls_context *context = make_context(&files, name);
         (void)shake(context, &files, 0, &open); /* OpenSSL initializes itself */
         expect_limit(name, shake(context, &files, 0, &open), TLS_HANDSHAKE_MEMORY_MAX);
