@@ -111,6 +111,7 @@ unit_tests = {
   'sql/format_records': [processors_dep],
   'sql/live': [processors_dep],
   'sql/live_changes': [engine_dep],
+  'sql/members': [processors_dep],
   'sql/registered': [processors_dep],
   'sql/select': [processors_dep],
   'sql/select_files': [processors_dep],

@@ -15,6 +15,8 @@ void sql_reader_init(
 {
     size_t count = relation->column_count + PSEUDO_COUNT + WINDOW_COLUMNS;
     *reader = (struct sql_reader){ .relation = relation, .used = used };
+    reader->members = (struct sql_members){ relation, used, .in_key = false };
+    reader->key_members = (struct sql_members){ relation, used, .in_key = true };
     reader->values = mem_zalloc(count, sizeof(*reader->values));
     reader->needs_headers = used[sql_pseudo_column(relation, PSEUDO_HEADERS)];
     reader->needs_key = used[sql_pseudo_column(relation, PSEUDO_KEY)];
@@ -32,6 +34,8 @@ void sql_reader_init(
 
 void sql_reader_done(struct sql_reader *reader)
 {
+    sql_members_done(&reader->members);
+    sql_members_done(&reader->key_members);
     mem_free(reader->fields);
     out_done(&reader->converted);
     mem_free(reader->values);
@@ -60,132 +64,17 @@ static bool misfit_column(struct sql_reader *reader, size_t column, struct bytes
     return false;
 }
 
-/* ---- JSON ------------------------------------------------------------------------------------ */
-
-/* Remember that the member at a place has this name. */
-static void remember(struct sql_member *member, const struct json_string *name, int32_t column)
+/* Read the JSON object of a key or a value. */
+static bool read_object(struct sql_reader *reader, struct sql_members *members, struct bytes json,
+    struct sql_scratch *scratch)
 {
-    uint8_t text[16] = { 0 }, mask[16] = { 0 };
-    size_t len = name->raw.len;
-    member->len = 0;
-    if (len > READER_NAME_MAX)
-        return;
-    memcpy(text, name->raw.data, len);
-    memcpy(text + len, "\":", 2);
-    memset(mask, 0xff, len + 2);
-    memcpy(member->text, text, sizeof(text));
-    memcpy(member->mask, mask, sizeof(mask));
-    member->len = (uint32_t)len + 2;
-    member->column = column;
-}
-
-/* Return whether a member has the remembered name and a colon directly after it. `at` is the
- * opening quote. */
-static bool is_remembered(const struct sql_member *member, const char *at, const char *end)
-{
-    uint64_t text[2];
-    if (!member->len || end - at <= (ptrdiff_t)sizeof(text) + 1)
-        return false;
-    memcpy(text, at + 1, sizeof(text));
-    return !(((text[0] ^ member->text[0]) & member->mask[0]) |
-             ((text[1] ^ member->text[1]) & member->mask[1]));
-}
-
-/* Find the column of a member, or -1 if it is not used. */
-static int32_t find_column(struct sql_reader *reader, const struct json_string *name, bool in_key)
-{
-    const struct sql_relation *relation = reader->relation;
-    int32_t found = -1;
-    for (size_t i = 0; i < relation->column_count && found < 0; i++) {
-        const struct sql_column_def *column = &relation->definitions[i];
-        if (reader->used[i] && sql_column_in_key(relation, i) == in_key && !column->header.data &&
-            !column->expr && json_string_is(name, column->name))
-            found = (int32_t)i;
-    }
-    return found;
-}
-
-/* Read the name of a member and its colon. Returns the position of the value, or NULL. */
-static const char *read_name(struct sql_reader *reader, const char *at, const char *end,
-    struct sql_member *member, bool in_key, int32_t *ret_column)
-{
-    struct json_string name;
-    if (member && is_remembered(member, at, end)) {
-        *ret_column = member->column;
-        at = json_space(at + 1 + member->len, end);
-        return at == end ? NULL : at;
-    }
-    if (*at != '"' || !(at = json_read_string(at + 1, end, &name)))
-        return NULL;
-    at = json_space(at, end);
-    if (at == end || *at != ':' || (at = json_space(at + 1, end)) == end)
-        return NULL;
-    *ret_column = find_column(reader, &name, in_key);
-    if (member)
-        remember(member, &name, *ret_column);
-    return at;
-}
-
-/* Skip digits, eight at a time. */
-static const char *skip_digits(const char *at, const char *end)
-{
-    const uint64_t high = UINT64_C(0xf0f0f0f0f0f0f0f0), zeros = UINT64_C(0x3030303030303030);
-    for (uint64_t word; end - at >= (ptrdiff_t)sizeof(word); at += sizeof(word)) {
-        memcpy(&word, at, sizeof(word));
-        /* 6 more turns the characters after 9 into 0x40 and above. */
-        if ((word & high) != zeros || ((word + UINT64_C(0x0606060606060606)) & high) != zeros)
-            break;
-    }
-    while (at < end && *at >= '0' && *at <= '9')
-        at++;
-    return at;
-}
-
-/* Skip a value that no column needs. */
-static const char *skip_value(const char *at, const char *end)
-{
-    struct json_string string;
-    const char *from = at;
-    if (*at == '"')
-        return json_read_string(at + 1, end, &string);
-    at = skip_digits(at, end);
-    bool whole = at > from && (*from != '0' || at - from == 1);
-    return whole && at < end && (*at == ',' || *at == '}') ? at : json_skip(from, end);
-}
-
-/* Read the members of an object. `in_key`: it is the key of the record. */
-static bool read_object(
-    struct sql_reader *reader, struct bytes json, struct sql_scratch *scratch, bool in_key)
-{
-    const char *at = (const char *)json.data, *end = (const char *)bytes_end(json);
-    at = json_space(at, end);
-    if (at == end || *at != '{')
-        return misfit(reader, "the %s is no JSON object", in_key ? "key" : "value");
-    at = json_space(at + 1, end);
-    for (size_t place = 0; at && at < end && *at != '}'; place++) {
-        int32_t column;
-        struct sql_member *member =
-            place < READER_MEMBERS_MAX && !in_key ? &reader->members[place] : NULL;
-        if (!(at = read_name(reader, at, end, member, in_key, &column)))
-            break;
-        if (column < 0) {
-            at = skip_value(at, end);
-        } else {
-            const char *from = at;
-            if (!sql_json_take(scratch, &at, end, reader->relation->columns[column].type,
-                    &reader->values[column]) &&
-                at)
-                return misfit_column(reader, (size_t)column, bytes_of(from, (size_t)(at - from)));
-        }
-        at = at ? json_space(at, end) : NULL;
-        if (!at || at == end || (*at != ',' && *at != '}'))
-            break;
-        if (*at == ',' && ((at = json_space(at + 1, end)) == end || *at == '}'))
-            at = NULL;
-    }
-    if (!at || at == end || *at != '}' || json_space(at + 1, end) != end)
-        return misfit(reader, "the %s is not valid JSON", in_key ? "key" : "value");
-    return true;
+    enum members_outcome outcome = sql_members_read(members, json, scratch, reader->values);
+    if (outcome == MEMBERS_READ)
+        return true;
+    if (outcome == MEMBERS_MISFIT)
+        return misfit_column(reader, members->misfit_column, members->misfit_value);
+    return misfit(reader, "the %s is %s", members->in_key ? "key" : "value",
+        outcome == MEMBERS_NO_OBJECT ? "no JSON object" : "not valid JSON");
 }
 
 /* ---- delimited texts ------------------------------------------------------------------------- */
@@ -291,7 +180,7 @@ static bool read_key(struct sql_reader *reader, struct bytes key, struct sql_scr
     if (!key.data || !relation->key_count || relation->key_in_value)
         return true;
     if (relation->key_count > 1)
-        return read_object(reader, key, scratch, true);
+        return read_object(reader, &reader->key_members, key, scratch);
     size_t column = 0;
     while (!relation->definitions[column].key)
         column++;
@@ -301,7 +190,7 @@ static bool read_key(struct sql_reader *reader, struct bytes key, struct sql_scr
         return read_text(reader, column, key);
     struct bytes json = json_value(key);
     if (json.data && json.data[0] == '{' && !sql_is_nested(relation->columns[column].type))
-        return read_object(reader, json, scratch, true); /* {"id":1} */
+        return read_object(reader, &reader->key_members, json, scratch); /* {"id":1} */
     return (json.data && sql_json_read(scratch, json, relation->columns[column].type,
                              &reader->values[column])) ||
            misfit_column(reader, column, key);
@@ -352,7 +241,8 @@ static bool read_record(struct sql_reader *reader, struct bytes value, struct sq
         (void)misfit(reader, "memory has run out");
     if (status && status != -EBADMSG)
         reader->status = status;
-    return !status && read_object(reader, bytes_of(json->data, json->len), scratch, false);
+    return !status &&
+           read_object(reader, &reader->members, bytes_of(json->data, json->len), scratch);
 }
 
 static bool read_value(struct sql_reader *reader, struct bytes value, struct sql_scratch *scratch)
@@ -372,7 +262,7 @@ static bool read_value(struct sql_reader *reader, struct bytes value, struct sql
     case FORMAT_JSON:
     default:
         (void)registry_frame(value, &ignored, &value); /* no JSON text begins with a zero */
-        return read_object(reader, value, scratch, false);
+        return read_object(reader, &reader->members, value, scratch);
     }
 }
 

@@ -8,8 +8,7 @@
 #ifndef SQL_READER_H
 #define SQL_READER_H
 
-#include "processors/sql/language/eval.h"
-#include "processors/sql/language/relation.h"
+#include "processors/sql/rows/members.h"
 
 struct sql_header {
     struct bytes name, value;
@@ -23,24 +22,13 @@ struct sql_record {
     const struct sql_header *headers; /* needed if sql_reader.needs_headers */
 };
 
-enum {
-    READER_MEMBERS_MAX = 64, /* how many members of a JSON object have a place that is remembered */
-    READER_NAME_MAX = 14,    /* longest name of such a member */
-};
-
 struct sql_reader {
     const struct sql_relation *relation;
     const bool *used;
     /* of the declared columns, the pseudo columns, and those of a window, which the caller sets */
     struct sql_value *values;
     bool needs_value, needs_key, needs_headers;
-    /* The members that the last JSON object had: most objects of a topic have the same. Two words
-     * are enough for a name, its closing quote and the colon; a mask has the bits of these. */
-    struct sql_member {
-        uint64_t text[2], mask[2];
-        uint32_t len;   /* of the text; 0: none */
-        int32_t column; /* -1: not used */
-    } members[READER_MEMBERS_MAX];
+    struct sql_members members, key_members;
     bool *fields;         /* of FORMAT_AVRO: which are needed; NULL: all */
     struct out converted; /* a value of FORMAT_AVRO or FORMAT_PROTOBUF as JSON */
     int status; /* 0, or why the query can't go on, such as -EIO if a registry does not answer */

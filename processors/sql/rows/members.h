@@ -1,0 +1,42 @@
+/*
+ * members.h - reads the members of JSON objects to the columns of a relation.
+ *
+ * Most objects of a topic have the same members in the same order. So the reader remembers the
+ * heads that it has seen, and which of them follow each other. A head is all text between two
+ * values, such as `, "name": `. A head that is expected costs one comparison.
+ */
+#ifndef SQL_MEMBERS_H
+#define SQL_MEMBERS_H
+
+#include "processors/sql/language/eval.h"
+#include "processors/sql/language/relation.h"
+
+enum {
+    MEMBERS_HEADS_MAX = 128, /* further heads are parsed each time */
+    MEMBERS_HEAD_SIZE = 48,  /* and so are longer ones */
+};
+
+struct sql_members {
+    /* Set by the caller; the rest is zero at first. */
+    const struct sql_relation *relation;
+    const bool *used; /* which columns are read */
+    bool in_key;      /* the objects are keys of records */
+
+    struct member_head *heads;
+    size_t head_count, head_capacity;
+    struct out padded; /* the present object, followed by zeros */
+
+    /* After MEMBERS_MISFIT: the column, and the text of its value. */
+    size_t misfit_column;
+    struct bytes misfit_value;
+};
+
+enum members_outcome { MEMBERS_READ, MEMBERS_NO_OBJECT, MEMBERS_MALFORMED, MEMBERS_MISFIT };
+
+void sql_members_done(struct sql_members *members);
+/* Set the values of the used columns that an object has. They point into `json` or `scratch`. Of
+ * several members with the same name the last one counts. */
+enum members_outcome sql_members_read(struct sql_members *members, struct bytes json,
+    struct sql_scratch *scratch, struct sql_value *values);
+
+#endif
