@@ -8,7 +8,7 @@
 
 enum source_kind { SOURCE_OPEN, SOURCE_READ, SOURCE_FIND_TIME, SOURCE_LIST };
 
-/* A request of a thread, on its stack. */
+/* A request of a thread. */
 struct source_request {
     struct list link;
     struct log_source *source;
@@ -19,7 +19,7 @@ struct source_request {
     /* results */
     struct sql_offsets *offsets;
     size_t count;
-    struct sql_chunk *chunk;
+    struct sql_chunk chunk;
     struct out *list;
     int status;
     /* the end of the request */
@@ -39,22 +39,35 @@ struct released {
 
 /* ---- on the threads of queries --------------------------------------------------------------- */
 
-static int ask(struct log_source *source, struct source_request *request)
+static void submit(struct log_source *source, struct source_request *request)
 {
     request->source = source;
     (void)pthread_cond_init(&request->finished, NULL);
     (void)pthread_mutex_lock(&source->lock);
     if (source->ended) {
         request->status = -ESHUTDOWN;
+        request->done = true;
     } else {
         list_append(&source->requests, &request->link);
         source->wake(source->context);
-        while (!request->done)
-            (void)pthread_cond_wait(&request->finished, &source->lock);
     }
+    (void)pthread_mutex_unlock(&source->lock);
+}
+
+static int await(struct log_source *source, struct source_request *request)
+{
+    (void)pthread_mutex_lock(&source->lock);
+    while (!request->done)
+        (void)pthread_cond_wait(&request->finished, &source->lock);
     (void)pthread_mutex_unlock(&source->lock);
     (void)pthread_cond_destroy(&request->finished);
     return request->status;
+}
+
+static int ask(struct log_source *source, struct source_request *request)
+{
+    submit(source, request);
+    return await(source, request);
 }
 
 static int open_topic(
@@ -67,17 +80,30 @@ static int open_topic(
     return r;
 }
 
+static void *begin_read(
+    void *context, struct bytes topic, int32_t partition, int64_t offset, int64_t end)
+{
+    struct source_request *request = mem_alloc(sizeof(*request));
+    *request = (struct source_request){
+        .kind = SOURCE_READ, .topic = topic, .partition = partition, .offset = offset, .end = end
+    };
+    submit(context, request);
+    return request;
+}
+
+static int end_read(void *context, void *read, struct sql_chunk *ret)
+{
+    struct source_request *request = read;
+    int r = await(context, request);
+    *ret = request->chunk;
+    mem_free(request);
+    return r;
+}
+
 static int read_chunk(void *context, struct bytes topic, int32_t partition, int64_t offset,
     int64_t end, struct sql_chunk *ret)
 {
-    struct source_request request = { .kind = SOURCE_READ,
-        .topic = topic,
-        .partition = partition,
-        .offset = offset,
-        .end = end,
-        .chunk = ret };
-    *ret = (struct sql_chunk){ 0 };
-    return ask(context, &request);
+    return end_read(context, begin_read(context, topic, partition, offset, end), ret);
 }
 
 static void release_chunk(void *context, struct sql_chunk *chunk)
@@ -137,7 +163,7 @@ static int get_offsets(struct source_request *request)
 
 static void finish_read(struct source_request *request, int status)
 {
-    struct sql_chunk *chunk = request->chunk;
+    struct sql_chunk *chunk = &request->chunk;
     struct buffer *buffer = status ? NULL : request->read.buffer;
     const struct log *log = request->read.log;
     chunk->end_offset = request->end;
@@ -171,7 +197,7 @@ static int start_read(struct source_request *request, struct log *log)
     request->end = request->end < log->last_stable_offset ? request->end : log->last_stable_offset;
     request->offset = request->offset > log->start_offset ? request->offset : log->start_offset;
     if (request->offset >= request->end) {
-        request->chunk->end_offset = request->end;
+        request->chunk.end_offset = request->end;
         finish(request, 0);
         return 0;
     }
@@ -289,8 +315,8 @@ void log_source_abandon(struct log_source *source)
 void log_source_init(struct log_source *source, struct broker *broker)
 {
     source->broker = broker;
-    source->source =
-        (struct sql_source){ source, open_topic, read_chunk, release_chunk, find_time, read_list };
+    source->source = (struct sql_source){ source, open_topic, read_chunk, release_chunk, find_time,
+        read_list, .begin_read = begin_read, .end_read = end_read };
     (void)pthread_mutex_init(&source->lock, NULL);
     list_init(&source->requests);
     list_init(&source->released);

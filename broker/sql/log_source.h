@@ -16,7 +16,7 @@
 #include "broker/request/broker.h"
 #include "processors/sql/adhoc/source.h"
 
-enum { LOG_SOURCE_READ_BYTES = 512 << 10 };
+enum { LOG_SOURCE_READ_BYTES = 1 << 20 };
 
 struct log_source {
     struct sql_source source;

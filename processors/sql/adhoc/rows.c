@@ -152,27 +152,63 @@ void sql_scanner_stop(struct sql_scanner *scanner, int status, const char *messa
     (void)pthread_mutex_unlock(&scanner->lock);
 }
 
-/* Choose a partition whose next chunk no thread reads yet. Returns false after the last chunk. The
- * caller has the lock. */
-static bool choose_partition(struct sql_scanner *scanner, size_t *ret)
+void sql_scanner_read_ahead(struct sql_scanner *scanner, bool on)
 {
-    for (;;) {
+    const struct sql_source *source = scanner->run->source;
+    scanner->reads_ahead = on && source->begin_read;
+    for (struct sql_chunk chunk; !on && scanner->ahead_count;) {
+        void *begun = scanner->ahead[--scanner->ahead_count].begun;
+        if (source->end_read(source->context, begun, &chunk) == 0)
+            source->release(source->context, &chunk);
+    }
+}
+
+/* Choose a read that has begun, or else a partition that is not busy. Returns false after the last
+ * chunk. The caller has the lock. */
+static bool choose_read(struct sql_scanner *scanner, struct sql_read *ret)
+{
+    while (!scanner->status) {
         bool waits = false;
+        if (scanner->ahead_count) {
+            *ret = scanner->ahead[0];
+            memmove(scanner->ahead, scanner->ahead + 1, --scanner->ahead_count * sizeof(*ret));
+            return true;
+        }
         for (size_t i = 0; i < scanner->count; i++) {
             size_t at = (scanner->next + i) % scanner->count;
             if (scanner->partitions[at].start >= scanner->partitions[at].end)
                 continue;
-            if (!scanner->busy[at] && !scanner->status) {
+            if (!scanner->busy[at]) {
+                scanner->busy[at] = true;
                 scanner->next = at;
-                *ret = at;
+                *ret = (struct sql_read){ at, NULL };
                 return true;
             }
             waits = true;
         }
-        if (!waits || scanner->status)
-            return false;
+        if (!waits)
+            break;
         (void)pthread_cond_wait(&scanner->changed, &scanner->lock);
     }
+    return false;
+}
+
+/* Note that a partition has been read up to `offset`, and begin to read what follows. */
+static void continue_partition(struct sql_scanner *scanner, size_t index, int64_t offset)
+{
+    const struct sql_source *source = scanner->run->source;
+    struct sql_offsets *partition = &scanner->partitions[index];
+    struct sql_read next = { index, NULL };
+    if (scanner->reads_ahead && offset < partition->end)
+        next.begun = source->begin_read(source->context, scanner->from->relation->topic,
+            (int32_t)index, offset, partition->end);
+    (void)pthread_mutex_lock(&scanner->lock);
+    partition->start = offset;
+    scanner->busy[index] = next.begun != NULL;
+    if (next.begun)
+        scanner->ahead[scanner->ahead_count++] = next;
+    (void)pthread_cond_broadcast(&scanner->changed);
+    (void)pthread_mutex_unlock(&scanner->lock);
 }
 
 /* Read the next chunk of any partition. Returns false at the end and after an error. */
@@ -180,36 +216,32 @@ static bool next_chunk(struct sql_rows *rows)
 {
     struct sql_scanner *scanner = rows->scanner;
     const struct sql_source *source = scanner->run->source;
+    struct sql_read read;
+    if (sql_run_cancelled(scanner->run))
+        sql_scanner_stop(scanner, -ECANCELED, NULL);
     (void)pthread_mutex_lock(&scanner->lock);
-    if (sql_run_cancelled(scanner->run) && !scanner->status)
-        scanner->status = -ECANCELED;
-    bool found = choose_partition(scanner, &rows->partition);
-    if (!found) {
-        (void)pthread_cond_broadcast(&scanner->changed);
-        (void)pthread_mutex_unlock(&scanner->lock);
+    bool found = choose_read(scanner, &read);
+    (void)pthread_mutex_unlock(&scanner->lock);
+    if (!found)
+        return false;
+    struct sql_offsets left = scanner->partitions[read.partition];
+    int r = read.begun ? source->end_read(source->context, read.begun, &rows->chunk)
+                       : source->read(source->context, scanner->from->relation->topic,
+                             (int32_t)read.partition, left.start, left.end, &rows->chunk);
+    if (r) {
+        char message[100];
+        (void)snprintf(
+            message, sizeof(message), "can't read partition %zu: %s", read.partition, strerror(-r));
+        sql_scanner_stop(scanner, r, message);
         return false;
     }
-    struct sql_offsets *partition = &scanner->partitions[rows->partition];
-    int64_t offset = partition->start;
-    scanner->busy[rows->partition] = true;
-    (void)pthread_mutex_unlock(&scanner->lock);
-    int r = source->read(source->context, scanner->from->relation->topic, (int32_t)rows->partition,
-        offset, partition->end, &rows->chunk);
-    (void)pthread_mutex_lock(&scanner->lock);
-    scanner->busy[rows->partition] = false;
-    partition->start =
-        r == 0 && rows->chunk.end_offset > offset ? rows->chunk.end_offset : partition->end;
-    if (r && !scanner->status) {
-        scanner->status = r;
-        (void)sql_run_fails(
-            scanner->run, r, "can't read partition %zu: %s", rows->partition, strerror(-r));
-    }
-    (void)pthread_cond_broadcast(&scanner->changed);
-    (void)pthread_mutex_unlock(&scanner->lock);
-    rows->has_chunk = r == 0;
+    continue_partition(scanner, read.partition,
+        rows->chunk.end_offset > left.start ? rows->chunk.end_offset : left.end);
+    rows->partition = read.partition;
+    rows->has_chunk = true;
     rows->run = rows->chunk.batches;
-    rows->end = partition->end;
-    return r == 0;
+    rows->end = left.end;
+    return true;
 }
 
 static void release_chunk(struct sql_rows *rows)

@@ -46,10 +46,21 @@ struct sql_scanner {
     int status;            /* the first error */
     struct out list;       /* the rows of a RELATION_LIST */
     struct text_rows file; /* of a RELATION_FILE; only one thread reads it */
+    /* Reads that have begun, oldest first; at most one for each thread. Their partitions are
+     * busy. */
+    struct sql_read {
+        size_t partition;
+        void *begun; /* the result of begin_read; NULL: it was not called */
+    } ahead[SQL_THREADS_MAX];
+    size_t ahead_count;
+    bool reads_ahead;
 };
 int sql_scanner_open(struct sql_scanner *scanner, struct sql_run *run, const struct sql_from *from,
     const struct sql_needed *needed) MUST_CHECK;
 void sql_scanner_done(struct sql_scanner *scanner);
+/* Switch on or off that the next chunks are read while the threads work. Switch it off before
+ * sql_scanner_done, when the threads have ended; this waits for the reads and drops them. */
+void sql_scanner_read_ahead(struct sql_scanner *scanner, bool on);
 /* Let all threads end. The first call sets the status, and the message of the run if there is one.
  * `message`: or NULL. */
 void sql_scanner_stop(struct sql_scanner *scanner, int status, const char *message);

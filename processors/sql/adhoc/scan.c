@@ -243,6 +243,7 @@ static int count_threads(const struct sql_run *run)
 /* Run all workers; the first one on this thread. */
 static int run_workers(struct worker *workers, int count, struct sql_scanner *scanner)
 {
+    sql_scanner_read_ahead(scanner, true);
     for (int i = 1; i < count; i++)
         workers[i].started = thread_start(&workers[i].thread, worker_main, &workers[i]) == 0;
     run_worker(&workers[0]);
@@ -250,6 +251,7 @@ static int run_workers(struct worker *workers, int count, struct sql_scanner *sc
         if (workers[i].started)
             (void)pthread_join(workers[i].thread, NULL);
     }
+    sql_scanner_read_ahead(scanner, false);
     int r = scanner->status;
     for (int i = 0; i < count && r == 0; i++)
         r = workers[i].status;

@@ -41,6 +41,11 @@ struct sql_source {
      * that runs the queries of its own user sets it. A server must set it only for a caller that
      * may read each file that the server can. */
     bool reads_files;
+    /* `read` in two steps, so that the caller can work meanwhile; or NULL. begin_read does not
+     * block. Any thread must pass its result to end_read, once. */
+    void *(*begin_read)(
+        void *context, struct bytes topic, int32_t partition, int64_t offset, int64_t end);
+    int (*end_read)(void *context, void *read, struct sql_chunk *ret);
 };
 
 #endif
