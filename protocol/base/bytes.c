@@ -85,17 +85,6 @@ void out_grow(struct out *out, size_t size)
     mem_grow(out->data, &out->capacity, out->len + size + (out->data ? 0 : 1));
 }
 
-void out_bytes(struct out *out, const void *data, size_t len)
-{
-    if (len)
-        memcpy(out_add(out, len), data, len);
-}
-
-void out_text(struct out *out, const char *text)
-{
-    out_bytes(out, text, strlen(text));
-}
-
 void out_printf(struct out *out, const char *format, ...)
 {
     va_list args, again;

@@ -100,8 +100,8 @@ int out_reserve(struct out *out, size_t size) MUST_CHECK;
 /* Add `size` bytes for the caller to fill, and return a pointer to them, which is valid until the
  * next addition. */
 static inline uint8_t *out_add(struct out *to, size_t size);
-void out_bytes(struct out *out, const void *data, size_t len);
-void out_text(struct out *out, const char *text);
+static inline void out_bytes(struct out *to, const void *data, size_t len);
+static inline void out_text(struct out *to, const char *text);
 void out_printf(struct out *out, const char *format, ...) PRINTF_LIKE(2, 3)
     __attribute__((nonnull(2)));
 
@@ -114,6 +114,17 @@ static inline uint8_t *out_add(struct out *to, size_t size)
     uint8_t *at = to->data + to->len;
     to->len += size;
     return at;
+}
+
+static inline void out_bytes(struct out *to, const void *data, size_t len)
+{
+    if (len)
+        memcpy(out_add(to, len), data, len);
+}
+
+static inline void out_text(struct out *to, const char *text)
+{
+    out_bytes(to, text, strlen(text));
 }
 
 #define BYTES_DEFINE_INT(bits)                                                                     \

@@ -134,6 +134,17 @@ uint32_t group_table_hash(struct bytes key)
     return (uint32_t)XXH3_64bits(key.data, key.len);
 }
 
+/* Return whether a group has this key. Most keys are covered by two words that overlap. */
+static bool has_key(const struct sql_group *group, struct bytes key)
+{
+    if (group->key_len != key.len)
+        return false;
+    if (key.len < 8 || key.len > 16)
+        return memcmp(group->key, key.data, key.len) == 0;
+    return le_get64(group->key) == le_get64(key.data) &&
+           le_get64(group->key + key.len - 8) == le_get64(key.data + key.len - 8);
+}
+
 struct sql_group *group_table_find(struct group_table *table, struct bytes key, uint32_t hash)
 {
     if (table->count * 3 >= table->capacity * 2 && !grow(table))
@@ -141,8 +152,7 @@ struct sql_group *group_table_find(struct group_table *table, struct bytes key, 
     size_t mask = table->capacity - 1, at = hash & mask;
     for (uint32_t number; (number = table->places[at].group); at = (at + 1) & mask) {
         struct sql_group *group = group_at(table, number);
-        if (table->places[at].hash == hash && group->key_len == key.len &&
-            memcmp(group->key, key.data, key.len) == 0)
+        if (table->places[at].hash == hash && has_key(group, key))
             return group;
     }
     uint32_t number = add_group(table, key);

@@ -125,13 +125,19 @@ static bool add_entry(struct sql_groups *groups, const struct sql_aggregate *agg
 
 /* ---- rows ------------------------------------------------------------------------------------ */
 
+static uint32_t pending_hash(const struct sql_pending *row)
+{
+    return group_table_hash(bytes_of(row->key.data, row->key.len));
+}
+
 /* Add the row that has waited longest. */
 static bool add_pending(struct sql_groups *groups)
 {
     const struct sql_aggregates *aggregates = groups->aggregates;
     const struct sql_pending *row = &groups->pending[groups->pending_first];
     struct bytes key = bytes_or_empty(bytes_of(row->key.data, row->key.len));
-    struct sql_group *group = group_table_find(&groups->table, key, row->hash);
+    uint32_t hash = groups->pending_count > 1 ? row->hash : pending_hash(row);
+    struct sql_group *group = group_table_find(&groups->table, key, hash);
     if (!group)
         return false;
     int64_t *counts = group_value(&groups->table, group);
@@ -156,15 +162,27 @@ bool sql_groups_finish(struct sql_groups *groups)
     return true;
 }
 
-/* Load the place of a row into the cache, and the group of an earlier row. */
-static void load_groups(const struct sql_groups *groups, uint32_t hash)
+/* Return the row that was added `age` rows before the newest one, or NULL. */
+static struct sql_pending *pending_row(struct sql_groups *groups, size_t age)
 {
-    group_table_load_place(&groups->table, hash);
-    if (groups->pending_count < GROUPS_PENDING / 2)
-        return;
-    size_t earlier =
-        (groups->pending_first + groups->pending_count - GROUPS_PENDING / 2) % GROUPS_PENDING;
-    group_table_load_group(&groups->table, groups->pending[earlier].hash);
+    if (age >= groups->pending_count)
+        return NULL;
+    return &groups->pending[(groups->pending_first + groups->pending_count - 1 - age) %
+                            GROUPS_PENDING];
+}
+
+/* Hash the key of a row and load its place into the cache, and load the group of an earlier row.
+ * The key of the newest row is not used: a processor stalls if it loads bytes at once that it has
+ * stored in other pieces. */
+static void load_groups(struct sql_groups *groups)
+{
+    struct sql_pending *row = pending_row(groups, 1);
+    if (row) {
+        row->hash = pending_hash(row);
+        group_table_load_place(&groups->table, row->hash);
+    }
+    if ((row = pending_row(groups, GROUPS_PENDING / 2)))
+        group_table_load_group(&groups->table, row->hash);
 }
 
 /* Append the values of GROUP BY to a key. */
@@ -190,9 +208,8 @@ static bool add_later(struct sql_groups *groups, struct sql_frame *frame)
         row->values[i] = sql_aggregate_argument(&aggregates->items[i], frame);
     if (frame->failed)
         return true;
-    row->hash = group_table_hash(bytes_of(row->key.data, row->key.len));
     groups->pending_count++;
-    load_groups(groups, row->hash);
+    load_groups(groups);
     return true;
 }
 
@@ -258,12 +275,25 @@ static bool merge_group(struct sql_groups *groups, struct sql_group *group,
 bool sql_groups_merge(struct sql_groups *groups, const struct sql_groups *from)
 {
     struct group_cursor cursor = { 0 };
-    for (struct sql_group *other; (other = group_table_next(&from->table, &cursor));) {
-        struct bytes key = bytes_of(other->key, other->key_len);
-        struct sql_group *group = group_table_find(&groups->table, key, group_table_hash(key));
-        if (!group || !merge_group(groups, group, from, other))
-            return false;
-    }
+    struct sql_group *others[GROUPS_PENDING];
+    uint32_t hashes[GROUPS_PENDING];
+    size_t count;
+    do { /* load the groups for several keys into the cache at the same time */
+        for (count = 0; count < GROUPS_PENDING; count++) {
+            if (!(others[count] = group_table_next(&from->table, &cursor)))
+                break;
+            hashes[count] = group_table_hash(bytes_of(others[count]->key, others[count]->key_len));
+            group_table_load_place(&groups->table, hashes[count]);
+        }
+        for (size_t i = 0; i < count; i++)
+            group_table_load_group(&groups->table, hashes[i]);
+        for (size_t i = 0; i < count; i++) {
+            struct bytes key = bytes_of(others[i]->key, others[i]->key_len);
+            struct sql_group *group = group_table_find(&groups->table, key, hashes[i]);
+            if (!group || !merge_group(groups, group, from, others[i]))
+                return false;
+        }
+    } while (count == GROUPS_PENDING);
     return true;
 }
 

@@ -31,7 +31,7 @@ struct sql_groups {
     struct out key, entry;
     /* Rows whose groups are being loaded into the cache. They are added a few rows later. */
     struct sql_pending {
-        uint32_t hash;
+        uint32_t hash; /* not set in the newest row */
         struct out key;
         struct sql_value values[GROUPS_VALUES];
     } pending[GROUPS_PENDING];

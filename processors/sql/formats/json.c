@@ -334,25 +334,23 @@ void json_write_string(struct out *out, struct bytes text)
 
 void json_write_int(struct out *out, int64_t value)
 {
-    uint8_t text[SHORTEST_SIZE_MAX] = "-";
+    uint8_t *text = out_add(out, SHORTEST_SIZE_MAX);
     size_t sign = value < 0;
     uint64_t size = sign ? 0 - (uint64_t)value : (uint64_t)value;
-    out_bytes(out, text, sign + shortest_uint(size, text + sign));
+    text[0] = '-';
+    out->len -= SHORTEST_SIZE_MAX - sign - shortest_uint(size, text + sign);
 }
 
 void json_write_double(struct out *out, double value)
 {
-    uint8_t text[SHORTEST_SIZE_MAX + 2];
     if (!isfinite(value)) {
         out_text(out, "null");
         return;
     }
-    size_t len = shortest_double(value, text);
-    if (!memchr(text, '.', len) && !memchr(text, 'e', len)) { /* so that it is no BIGINT */
-        text[len++] = '.';
-        text[len++] = '0';
-    }
-    out_bytes(out, text, len);
+    size_t len = shortest_double(value, out_add(out, SHORTEST_SIZE_MAX));
+    out->len -= SHORTEST_SIZE_MAX - len;
+    if (fabs(value) < SHORTEST_PLAIN_END && value == (double)(int64_t)value)
+        out_text(out, ".0"); /* so that it is no BIGINT */
 }
 
 void json_write_compact(struct out *out, struct bytes value)

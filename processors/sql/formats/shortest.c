@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "processors/sql/formats/powers_of_ten.h"
+#include "protocol/base/bytes.h"
 
 __extension__ typedef unsigned __int128 uint128;
 
@@ -60,52 +61,60 @@ static struct digits shortest_digits(uint64_t c, int q, bool closer)
     return (struct digits){ unit + up, k };
 }
 
-static size_t count_digits(uint64_t value)
+/* Return the eight digits of a number below 10^8 as the bytes of a word, the first in the lowest.
+ * Each step divides all parts of the word at once: by 10^4, by 100, and by 10. */
+static inline uint64_t eight_digits(uint64_t value)
 {
-    size_t count = 1;
-    for (; value >= 10000; value /= 10000)
-        count += 4;
-    return count + (value >= 10) + (value >= 100) + (value >= 1000);
+    uint64_t high = value / 10000, word = high | (value - high * 10000) << 32;
+    high = (word * 10486) >> 20 & UINT64_C(0x0000007f0000007f);
+    word = high | (word - high * 100) << 16;
+    high = (word * 103) >> 10 & UINT64_C(0x000f000f000f000f);
+    return high | (word - high * 10) << 8;
 }
 
 size_t shortest_uint(uint64_t value, uint8_t *to)
 {
-    static const char pairs[] = "00010203040506070809101112131415161718192021222324"
-                                "25262728293031323334353637383940414243444546474849"
-                                "50515253545556575859606162636465666768697071727374"
-                                "75767778798081828384858687888990919293949596979899";
-    size_t count = count_digits(value), at = count;
-    for (; value >= 100; value /= 100)
-        memcpy(to + (at -= 2), pairs + 2 * (value % 100), 2);
-    if (value >= 10)
-        memcpy(to, pairs + 2 * value, 2);
-    else
-        *to = (uint8_t)('0' + value);
-    return count;
+    const uint64_t zeros = UINT64_C(0x3030303030303030), unit = 100000000;
+    uint64_t parts[2];
+    size_t count = 0;
+    for (; value >= unit; value /= unit)
+        parts[count++] = value % unit;
+    uint64_t first = eight_digits(value);
+    size_t skipped = (size_t)__builtin_ctzll(first | UINT64_C(1) << 56) / 8, len = 8 - skipped;
+    le_put64(to, (first | zeros) >> 8 * skipped);
+    for (; count; len += 8)
+        le_put64(to + len, eight_digits(parts[--count]) | zeros);
+    return len;
 }
 
 /* Write the digits with a decimal point after the first `point` digits. */
 static size_t write_plain(const uint8_t *digits, int count, int point, uint8_t *to)
 {
-    uint8_t *at = to;
+    size_t len = (size_t)count;
     if (point <= 0) {
-        *at++ = '0';
-        *at++ = '.';
-        for (; point < 0; point++)
-            *at++ = '0';
-        point = count;
+        size_t first = (size_t)(2 - point);
+        memset(to, '0', first);
+        to[1] = '.';
+        memcpy(to + first, digits, len);
+        return first + len;
     }
-    for (int i = 0; i < count || i < point; i++) {
-        if (i == point)
-            *at++ = '.';
-        *at++ = i < count ? digits[i] : '0';
+    size_t whole = (size_t)point;
+    if (whole >= len) {
+        memset(to, '0', POINT_MAX);
+        memcpy(to, digits, len);
+        return whole;
     }
-    return (size_t)(at - to);
+    memcpy(to, digits, POINT_MAX); /* a fixed size is faster */
+    to[whole] = '.';
+    memcpy(to + whole + 1, digits + whole, len - whole);
+    return len + 1;
 }
 
 static size_t write_digits(struct digits number, uint8_t *to)
 {
-    uint8_t digits[20], *at = to;
+    uint8_t digits[20] = { 0 }, *at = to;
+    if (number.digits % 100000000 == 0) /* a short decimal has many zeros here */
+        number = (struct digits){ number.digits / 100000000, number.exponent + 8 };
     int count = (int)shortest_uint(number.digits, digits);
     int point = count + number.exponent;
     while (count > 1 && digits[count - 1] == '0')

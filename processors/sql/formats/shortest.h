@@ -12,12 +12,14 @@
 #include <stdint.h>
 
 enum { SHORTEST_SIZE_MAX = 32 };
+#define SHORTEST_PLAIN_END 1e16
 
 /* Write the text of a finite number, without a NUL. Return its length. */
 size_t shortest_double(double value, uint8_t to[SHORTEST_SIZE_MAX]);
 size_t shortest_float(float value, uint8_t to[SHORTEST_SIZE_MAX]);
 
-/* Write an integer in decimal, without a NUL, in at most 20 bytes. Return its length. */
+/* Write an integer in decimal, without a NUL. `to` has room for 20 bytes, which can all change.
+ * Return its length. */
 size_t shortest_uint(uint64_t value, uint8_t *to);
 
 #endif

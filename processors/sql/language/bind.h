@@ -87,8 +87,6 @@ void bind_fail(struct sql_binder *binder, struct sql_place place, const char *fo
     PRINTF_LIKE(3, 4);
 
 /* The functions that compute special expressions: run.c. */
-struct sql_value run_literal(const struct sql_expr *expr, struct sql_frame *frame);
-struct sql_value run_column(const struct sql_expr *expr, struct sql_frame *frame);
 struct sql_value run_case(const struct sql_expr *expr, struct sql_frame *frame);
 struct sql_value run_cast(const struct sql_expr *expr, struct sql_frame *frame);
 struct sql_value run_in(const struct sql_expr *expr, struct sql_frame *frame);

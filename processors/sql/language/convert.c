@@ -68,6 +68,8 @@ void sql_json_write(struct out *out, struct sql_value value, struct sql_type typ
 {
     if (value.tag == VALUE_NULL) {
         out_bytes(out, "null", 4);
+    } else if (type.kind == SQL_BIGINT) {
+        json_write_int(out, value.i);
     } else if (type.kind == SQL_VARCHAR) {
         if (value.flags & VALUE_PLAIN) {
             uint8_t *to = out_add(out, value.n + 2);
@@ -275,7 +277,7 @@ static const char *read_small_int(const char *at, const char *end, int64_t *ret)
     *ret = (int64_t)(negative ? 0 - number : number);
     bool leading_zero = at - from > 1 && *from == '0';
     return at > from && at - from <= 18 && !leading_zero &&
-                   (at == end || !strchr(".eE", *at) || !*at)
+                   (at == end || (*at != '.' && (*at | 0x20) != 'e'))
                ? at
                : NULL;
 }
@@ -336,7 +338,8 @@ struct sql_elements sql_elements_of(struct sql_value array)
     if (array.tag != VALUE_TEXT || array.n < 2 || *array.p != '[')
         return (struct sql_elements){ 0 };
     const char *end = array.p + array.n, *at = json_space(array.p + 1, end);
-    return (struct sql_elements){ at < end && *at == ']' ? NULL : at, end, false };
+    return (struct sql_elements){ at < end && *at == ']' ? NULL : at, end, false,
+        array.flags & VALUE_PLAIN_ELEMENTS };
 }
 
 bool sql_next_element(struct sql_elements *elements, struct sql_scratch *scratch,
@@ -345,6 +348,13 @@ bool sql_next_element(struct sql_elements *elements, struct sql_scratch *scratch
     const char *end = elements->end;
     if (!elements->at)
         return false;
+    if (elements->plain && type.kind == SQL_VARCHAR) {
+        const char *from = elements->at + 1, *quote = memchr(from, '"', (size_t)(end - from));
+        *ret =
+            (struct sql_value){ { .p = from }, (uint32_t)(quote - from), VALUE_TEXT, VALUE_PLAIN };
+        elements->at = quote[1] == ',' ? quote + 2 : NULL;
+        return true;
+    }
     elements->failed = !sql_json_take(scratch, &elements->at, end, type, ret) || !elements->at;
     if (elements->failed)
         return false;
@@ -433,7 +443,7 @@ struct sql_value sql_convert(
     if (to.kind != SQL_VARCHAR)
         return convert_number(frame, value, from, to);
     if (sql_is_nested(from))
-        return value;
+        return value_text(value.p, value.n);
     struct out text = { 0 };
     sql_text_write(&text, value, from);
     char *copy = sql_scratch_alloc(&frame->scratch, text.len + 1);

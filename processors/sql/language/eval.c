@@ -41,11 +41,9 @@ static void free_blocks(struct sql_scratch *scratch, bool keep)
     }
 }
 
-void sql_scratch_reset(struct sql_scratch *scratch)
+void sql_scratch_trim(struct sql_scratch *scratch)
 {
-    scratch->used = 0;
-    if (scratch->blocks && (scratch->blocks->next || scratch->blocks->size > (1 << 20)))
-        free_blocks(scratch, scratch->blocks->size <= (1 << 20));
+    free_blocks(scratch, scratch->blocks->size <= SQL_SCRATCH_KEPT_MAX);
 }
 
 void sql_scratch_done(struct sql_scratch *scratch)

@@ -23,10 +23,18 @@ struct sql_scratch {
     } * blocks;  /* newest first */
     size_t used; /* of the newest */
 };
+enum { SQL_SCRATCH_KEPT_MAX = 1 << 20 }; /* sql_scratch_reset frees a larger block */
 /* Return memory that is valid until sql_scratch_reset, aligned to 16 bytes. */
 void *sql_scratch_alloc(struct sql_scratch *scratch, size_t size) __attribute__((returns_nonnull));
-void sql_scratch_reset(struct sql_scratch *scratch);
 void sql_scratch_done(struct sql_scratch *scratch);
+/* Free the blocks that are not worth keeping. For sql_scratch_reset. */
+void sql_scratch_trim(struct sql_scratch *scratch);
+static inline void sql_scratch_reset(struct sql_scratch *scratch)
+{
+    scratch->used = 0;
+    if (scratch->blocks && (scratch->blocks->next || scratch->blocks->size > SQL_SCRATCH_KEPT_MAX))
+        sql_scratch_trim(scratch);
+}
 
 struct sql_frame {
     const struct sql_value *rows[SQL_FROM_MAX];  /* by sql_from.index */
@@ -45,8 +53,16 @@ void sql_frame_done(struct sql_frame *frame);
 /* Note that a value can't be computed. Returns NULL as a value. */
 struct sql_value sql_row_fails(struct sql_frame *frame, const char *format, ...) PRINTF_LIKE(2, 3);
 
+struct sql_value run_literal(const struct sql_expr *expr, struct sql_frame *frame);
+struct sql_value run_column(const struct sql_expr *expr, struct sql_frame *frame);
+
+/* Compute an expression. Most are columns or literals, which need no call. */
 static inline struct sql_value sql_run(const struct sql_expr *expr, struct sql_frame *frame)
 {
+    if (expr->run == run_column)
+        return frame->rows[expr->from->index][expr->column];
+    if (expr->run == run_literal)
+        return expr->constant;
     return expr->run(expr, frame);
 }
 
@@ -131,6 +147,7 @@ static inline bool sql_json_read(
 struct sql_elements {
     const char *at, *end;
     bool failed; /* an element has another type, or the text is malformed */
+    bool plain;  /* see VALUE_PLAIN_ELEMENTS */
 };
 struct sql_elements sql_elements_of(struct sql_value array);
 bool sql_next_element(struct sql_elements *elements, struct sql_scratch *scratch,

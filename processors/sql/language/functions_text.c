@@ -1,5 +1,4 @@
 /* functions_text.c - functions of texts. They count characters, not bytes. See eval.h. */
-#include <ctype.h>
 #include <locale.h>
 #include <wctype.h>
 
@@ -284,34 +283,57 @@ static struct sql_value split_part(const struct sql_expr *expr, struct sql_frame
 
 enum { TAG_MAX = 100 };
 
+typedef uint8_t tag_block __attribute__((vector_size(16)));
+
+/* Copy a block in lower case. Returns how many of its first bytes are characters of a tag: letters,
+ * digits, _ and all that is not ASCII. */
+static size_t copy_tag_block(const char *from, char *to)
+{
+    tag_block text;
+    memcpy(&text, from, sizeof(text));
+    tag_block letter = (tag_block)((tag_block)((text | 0x20) - 'a') < 26);
+    tag_block others = ~(letter | (tag_block)((tag_block)(text - '0') < 10) |
+                         (tag_block)(text == '_') | (tag_block)(text >= 0x80));
+    text |= letter & 0x20;
+    memcpy(to, &text, sizeof(text));
+    uint64_t low = le_get64(&others), high = le_get64((const char *)&others + 8);
+    size_t in_high = high ? (size_t)__builtin_ctzll(high) / 8 : 8;
+    size_t in_low = (size_t)__builtin_ctzll(low | UINT64_C(1) << 63) / 8;
+    return in_low + (!low) * (1 + in_high);
+}
+
 /* HASHTAGS(text): its tags, as the example processor `hashtags` finds them. */
 static struct sql_value hashtags(const struct sql_expr *expr, struct sql_frame *frame)
 {
     SQL_ARG(text, 0);
-    const char *end = text.p + text.n, *at = memchr(text.p, '#', text.n);
-    size_t len = 1;
+    const char *at = memchr(text.p, '#', text.n);
     if (!at)
         return value_text("[]", 2);
-    /* Each tag has two characters or more, and gets three others. */
-    char *list = sql_scratch_alloc(&frame->scratch, text.n + text.n / 2 * 3 + 8);
-    list[0] = '[';
-    for (; at; at = memchr(at, '#', (size_t)(end - at))) {
-        const char *from = ++at;
-        while (at < end && (isalnum((uint8_t)*at) || *at == '_' || (uint8_t)*at >= 0x80))
-            at++;
-        size_t tag = (size_t)(at - from);
-        if (!tag || tag > TAG_MAX)
+    /* Each tag has two characters or more, and gets three others. The list is followed by a copy
+     * of the text that ends with zeros, so that whole blocks can be read. */
+    size_t left = (size_t)(text.p + text.n - at),
+           size = left + left / 2 * 3 + 2 * sizeof(tag_block);
+    char *list = sql_scratch_alloc(&frame->scratch, size + left + sizeof(tag_block)), *to = list;
+    const char *copy = memcpy(list + size, at, left), *first = at;
+    memset(list + size + left, 0, sizeof(tag_block));
+    for (; at; at = memchr(at, '#', left - (size_t)(at - first))) {
+        const char *from = copy + (++at - first);
+        size_t len = 0, block;
+        do
+            len += block = copy_tag_block(from + len, to + 3 + len);
+        while (block == sizeof(tag_block));
+        at += len;
+        if (!len || len > TAG_MAX)
             continue;
-        if (len > 1)
-            list[len++] = ',';
-        list[len++] = '"';
-        list[len++] = '#';
-        for (size_t i = 0; i < tag; i++)
-            list[len++] = (char)(from[i] >= 'A' && from[i] <= 'Z' ? from[i] + 32 : from[i]);
-        list[len++] = '"';
+        memcpy(to, ",\"#", 3);
+        to[3 + len] = '"';
+        to += len + 4;
     }
-    list[len++] = ']';
-    return value_text(list, len);
+    to += to == list;
+    list[0] = '[';
+    *to++ = ']';
+    return (
+        struct sql_value){ { .p = list }, (uint32_t)(to - list), VALUE_TEXT, VALUE_PLAIN_ELEMENTS };
 }
 
 /* ---- LIKE ------------------------------------------------------------------------------------ */

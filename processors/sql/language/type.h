@@ -95,6 +95,8 @@ enum sql_tag { VALUE_NULL, VALUE_INT, VALUE_DOUBLE, VALUE_TEXT };
 enum {
     /* `flags` of a text: JSON needs no escapes for it */
     VALUE_PLAIN = 1,
+    /* `flags` of an ARRAY<VARCHAR>: all its elements are strings without escapes */
+    VALUE_PLAIN_ELEMENTS = 2,
 };
 
 struct sql_value {

@@ -92,15 +92,6 @@ void sql_cell_add(
     }
 }
 
-struct sql_value sql_aggregate_argument(
-    const struct sql_aggregate *aggregate, struct sql_frame *frame)
-{
-    const struct sql_expr *expr = aggregate->expr;
-    if (expr->filter && !value_is_true(sql_run(expr->filter, frame)))
-        return value_null();
-    return sql_run(expr->args[0], frame);
-}
-
 /* Add the row of the frame to the cells. Lists are not changed: see sql_list_entry. */
 static void add_to_cells(
     const struct sql_aggregates *aggregates, struct sql_cell *cells, struct sql_frame *frame)

@@ -50,8 +50,14 @@ struct sql_aggregates {
 struct sql_aggregates sql_aggregates_of(struct arena *arena, const struct sql_query *query);
 
 /* Compute the argument of an aggregate. Returns NULL if the row does not count. */
-struct sql_value sql_aggregate_argument(
-    const struct sql_aggregate *aggregate, struct sql_frame *frame);
+static inline struct sql_value sql_aggregate_argument(
+    const struct sql_aggregate *aggregate, struct sql_frame *frame)
+{
+    const struct sql_expr *expr = aggregate->expr;
+    if (expr->filter && !value_is_true(sql_run(expr->filter, frame)))
+        return value_null();
+    return sql_run(expr->args[0], frame);
+}
 /* Add a value that is not NULL to a cell. */
 void sql_cell_add(
     const struct sql_aggregate *aggregate, struct sql_cell *cell, struct sql_value value);

@@ -14,7 +14,10 @@
 #include "processors/sql/rows/written.h"
 #include "protocol/base/mem.h"
 
-enum { NO_COLUMN = -1 };
+enum {
+    NO_COLUMN = -1,
+    HEAD_COPY = 32, /* a head is copied with this many bytes, because a fixed size is faster */
+};
 
 struct sql_encoder {
     const struct sql_relation *relation; /* NULL: write JSON */
@@ -54,6 +57,7 @@ static void make_heads(struct sql_encoder *encoder)
         out_text(&encoder->heads, ":");
         encoder->ends[i] = encoder->heads.len;
     }
+    memset(out_add(&encoder->heads, HEAD_COPY), 0, HEAD_COPY);
 }
 
 struct sql_encoder *sql_encoder_create(
@@ -182,10 +186,18 @@ static void write_json(
     const struct sql_encoder *encoder, const struct sql_value *values, struct out *out)
 {
     for (size_t i = 0, at = 0; i < encoder->count; at = encoder->ends[i++]) {
-        out_bytes(out, encoder->heads.data + at, encoder->ends[i] - at);
+        size_t len = encoder->ends[i] - at;
+        if (len <= HEAD_COPY) {
+            memcpy(out_add(out, HEAD_COPY), encoder->heads.data + at, HEAD_COPY);
+            out->len -= HEAD_COPY - len;
+        } else {
+            out_bytes(out, encoder->heads.data + at, len);
+        }
         sql_json_write(out, values[i], encoder->columns[i].type);
     }
-    out_text(out, encoder->count ? "}" : "{}");
+    if (!encoder->count)
+        out_text(out, "{");
+    out_text(out, "}");
 }
 
 /* Write the only column. Returns whether the value is null. */

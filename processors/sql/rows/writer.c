@@ -38,9 +38,17 @@ bool sql_write_key(struct out *out, const struct sql_column *columns,
     return true;
 }
 
-static void write_text(struct out *out, struct bytes text)
+static void write_text(struct out *out, struct sql_value text)
 {
-    const uint8_t *at = text.data, *end = bytes_end(text);
+    const uint8_t *at = (const uint8_t *)text.p, *end = at + text.n;
+    if (text.flags & VALUE_PLAIN) { /* it has no zero */
+        uint8_t *to = out_add(out, (size_t)text.n + 3);
+        to[0] = 2;
+        to[text.n + 1] = to[text.n + 2] = 0;
+        memcpy(to + 1, at, text.n);
+        return;
+    }
+    *out_add(out, 1) = 2;
     while (at < end) {
         const uint8_t *zero = memchr(at, 0, (size_t)(end - at));
         out_bytes(out, at, (size_t)((zero ? zero : end) - at));
@@ -56,18 +64,16 @@ void sql_write_sortable(struct out *out, const struct sql_value *values, size_t 
 {
     for (size_t i = 0; i < count; i++) {
         uint64_t bits;
-        double number = values[i].d == 0 ? 0 : values[i].d; /* -0 equals 0 */
-        number = isnan(number) ? (double)NAN : number;      /* NaN can have any sign */
+        double number;
         switch ((enum sql_tag)values[i].tag) {
         case VALUE_INT:
             *out_add(out, 1) = 1;
             be_put64(out_add(out, 8), (uint64_t)values[i].i ^ (UINT64_C(1) << 63));
             break;
-        case VALUE_TEXT:
-            *out_add(out, 1) = 2;
-            write_text(out, value_bytes(values[i]));
-            break;
+        case VALUE_TEXT: write_text(out, values[i]); break;
         case VALUE_DOUBLE:
+            number = values[i].d == 0 ? 0 : values[i].d;   /* -0 equals 0 */
+            number = isnan(number) ? (double)NAN : number; /* NaN can have any sign */
             memcpy(&bits, &number, sizeof(bits));
             *out_add(out, 1) = 3;
             be_put64(out_add(out, 8), bits >> 63 ? ~bits : bits | (UINT64_C(1) << 63));

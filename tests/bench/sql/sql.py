@@ -32,9 +32,10 @@ import typing
 
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parents[1] / "wire" / "lib"), str(HERE.parents[1] / "wire" / "clients"),
-                str(HERE.parent / "compare")]
+                str(HERE.parent), str(HERE.parent / "compare")]
 import harness
 import processors
+from broker import WARM_MB, warm
 from sides import children
 from spark_flink import OPENS
 
@@ -349,6 +350,7 @@ def compare(site: Site, query: str, rounds: int, measure: typing.Callable[[Site,
     runs: list[list[Run]] = [[] for _ in site.sides]
     for number in range(rounds + 1):
         for side, row in zip(site.sides, runs):
+            warm(WARM_MB)
             row.append(measure(site, side, query))
             print(query, number, type(side).__name__, row[-1], file=sys.stderr)
     for side, row in zip(site.sides, runs):

@@ -8,6 +8,8 @@
 #include "tests/test.h"
 #include "tests/unit/sql/sql_test.h"
 
+#define TEN_TIMES(text) text text text text text text text text text text
+
 static const char declarations[] =
     "CREATE STREAM posts (id BIGINT, \"user\" VARCHAR, text VARCHAR, price DOUBLE,"
     "  geo STRUCT<lat DOUBLE, city VARCHAR>, tags ARRAY<VARCHAR>, sent TIMESTAMP,"
@@ -393,4 +395,19 @@ TEST(select, limits_the_keys_of_a_table)
         "%s", rows);
     mem_free(rows);
     sql_topics_done(&topics);
+}
+
+TEST(select, finds_hashtags_of_each_length)
+{
+    static const struct example examples[] = {
+        { "SELECT HASHTAGS('#'), HASHTAGS('# ##a#B_9.#'), HASHTAGS('x#\xc3\x84z@[`{/:')",
+            "[]|[\"#a\",\"#b_9\"]|[\"#\xc3\x84z\"]\n" },
+        { "SELECT tag FROM cells, UNNEST(HASHTAGS('#ABCDEFG #ABCDEFGH #ABCDEFGHIJKLMNO "
+          "#ABCDEFGHIJKLMNOP#ABCDEFGHIJKLMNOPZ')) AS t(tag) WHERE a = 1",
+            "#abcdefg\n#abcdefgh\n#abcdefghijklmno\n#abcdefghijklmnop\n#abcdefghijklmnopz\n" },
+        { "SELECT LENGTH(tag) FROM cells, UNNEST(HASHTAGS('#" TEN_TIMES(
+              "0123456789") " #x" TEN_TIMES("0123456789") "')) AS t(tag) WHERE a = 1",
+            "101\n" },
+    };
+    check_examples(examples, ARRAY_COUNT(examples));
 }

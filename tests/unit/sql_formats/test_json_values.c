@@ -266,3 +266,18 @@ TEST(json_values, converts_decimals)
     cr_assert_eq(decimal_from_json(&number, 5, 2, bytes, &len), 0);
     cr_assert(bytes_equal(bytes_of(bytes, len), bytes_of("\x30\x39", 2)));
 }
+
+TEST(json_values, writes_integers_of_each_length)
+{
+    struct random random = random_seeded(1);
+    struct out out = { 0 };
+    struct output to = output_to(&out);
+    for (uint64_t i = 0, power = 1; i < 3000; i++, power = i % 20 ? power * 10 : 1) {
+        uint64_t value = i < 20 ? power : i < 40 ? power - 1 : random_u64(&random) >> i % 64;
+        char expected[24];
+        (void)snprintf(expected, sizeof(expected), "%llu", (unsigned long long)value);
+        cr_assert(json_add_uint(&to, value));
+        expect_text(&out, expected);
+    }
+    out_done(&out);
+}
