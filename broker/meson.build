@@ -77,6 +77,7 @@ broker_sources = files(
   'network/listener_tls.c',
   'network/socket.c',
   'network/socket_tls.c',
+  'network/wakeup.c',
   'network/watch.c',
   'network/work_threads.c',
   'quotas/handle_client_quotas.c',

@@ -19,6 +19,7 @@
 #include "broker/network/watch.h"
 #include "broker/server_disk.h"
 #include "protocol/base/mem.h"
+#include "protocol/base/thread.h"
 
 /* ---- the log ---- */
 
@@ -207,7 +208,7 @@ static void server_turn(uv_prepare_t *prepare)
 
 void server_wake(struct server *server)
 {
-    CHECK(uv_async_send(&server->wake) == 0);
+    wakeup_send(&server->wake);
 }
 
 static void wake_for_jobs(void *context)
@@ -222,9 +223,9 @@ static void finish_jobs(void *context)
     workers_threads_poll(server->workers);
 }
 
-static void jobs_ready(uv_async_t *wake)
+static void jobs_ready(struct wakeup *wake)
 {
-    (void)scope_call(finish_jobs, wake->data);
+    (void)scope_call(finish_jobs, container_of(wake, struct server, wake));
 }
 
 static void finish_operations(void *context)
@@ -246,7 +247,7 @@ static void close_handles(struct server *server)
 {
     uv_close((uv_handle_t *)&server->turn, NULL);
     uv_close((uv_handle_t *)&server->timer, NULL);
-    uv_close((uv_handle_t *)&server->wake, NULL);
+    wakeup_close(&server->wake);
     if (server->disk_polled)
         uv_close((uv_handle_t *)&server->disk_poll, NULL);
     if (server->hooks.closed)
@@ -351,8 +352,7 @@ static void open_handles(struct server *server)
 {
     CHECK(uv_prepare_init(&server->loop, &server->turn) == 0);
     CHECK(uv_timer_init(&server->loop, &server->timer) == 0);
-    CHECK(uv_async_init(&server->loop, &server->wake, jobs_ready) == 0);
-    server->turn.data = server->timer.data = server->wake.data = server;
+    server->turn.data = server->timer.data = server;
     server->timer_at = INT64_MAX;
 }
 
@@ -420,6 +420,7 @@ static void free_parts(struct server *server)
     workers_threads_destroy(server->workers);
     server->workers = NULL;
     work_threads_done(&server->work);
+    wakeup_done(&server->wake);
     if (server->platform.disk && server->own_disk)
         server->platform.disk->table->destroy(server->platform.disk);
     server->platform.disk = NULL;
@@ -437,6 +438,11 @@ int server_open(struct server *server, const struct server_options *options)
     int status = watch_loop_init(&server->loop);
     if (status)
         return status;
+    status = wakeup_open(&server->wake, &server->loop, jobs_ready);
+    if (status) {
+        (void)uv_loop_close(&server->loop);
+        return status;
+    }
     server->loop_opened = true;
     open_platform(server);
     open_handles(server);
@@ -491,6 +497,7 @@ void server_leave_child(struct server *server)
 
 int server_run(struct server *server)
 {
+    thread_prefer_latency();
     (void)uv_run(&server->loop, UV_RUN_DEFAULT);
     scope_check();
     if (!server->stuck)

@@ -18,6 +18,7 @@
 #include "broker/control.h"
 #include "broker/metrics_listener.h"
 #include "broker/network/listener.h"
+#include "broker/network/wakeup.h"
 #include "broker/network/work_threads.h"
 #include "broker/request/broker.h"
 #include "broker/sql/service.h"
@@ -77,7 +78,7 @@ struct server {
     bool loop_opened;
     uv_prepare_t turn;
     uv_timer_t timer;
-    uv_async_t wake; /* work_threads or workers have finished jobs, or server_wake was called */
+    struct wakeup wake; /* threads have finished jobs, or server_wake was called */
     uv_poll_t disk_poll;
     bool disk_polled;
     int64_t timer_at; /* deadline of `timer`; INT64_MAX: not set */

@@ -26,7 +26,7 @@ struct workers {
 /* ---- one thread per worker ------------------------------------------------------------------- */
 
 /* Create the workers. `wake` is called on a worker thread when there are finished jobs. It must
- * make the loop call workers_threads_poll soon (uv_async_send). */
+ * make the loop call workers_threads_poll soon. */
 struct workers *workers_threads_create(void (*wake)(void *context), void *context);
 /* On the loop's thread: call `done` for every finished job. */
 void workers_threads_poll(struct workers *workers);

@@ -35,8 +35,12 @@ static void *pool_thread(void *context)
         (void)pthread_mutex_lock(&pool->lock);
         bool first = list_empty(&pool->finished);
         list_append(&pool->finished, &job->link);
-        if (first)
-            pool->wake(pool->context);
+        if (!first)
+            continue;
+        /* Not with the lock: the loop may preempt this thread, and would then wait for it. */
+        (void)pthread_mutex_unlock(&pool->lock);
+        pool->wake(pool->context);
+        (void)pthread_mutex_lock(&pool->lock);
     }
     (void)pthread_mutex_unlock(&pool->lock);
     return NULL;

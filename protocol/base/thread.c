@@ -2,7 +2,10 @@
 #include "protocol/base/thread.h"
 
 #include <errno.h>
+#include <sched.h>
 #include <signal.h>
+#include <sys/syscall.h>
+#include <unistd.h>
 
 #include "protocol/base/mem.h"
 #include "protocol/base/scope.h"
@@ -49,4 +52,23 @@ int thread_start(pthread_t *ret, void *(*run)(void *context), void *context)
     if (status)
         mem_free(begin);
     return status;
+}
+
+void thread_prefer_latency(void)
+{
+    enum { RESET_ON_FORK = 1, SLICE_NS = 300 * 1000 };
+    struct { /* struct sched_attr, which glibc has only since 2.41 */
+        uint32_t size, policy;
+        uint64_t flags;
+        int32_t nice;
+        uint32_t priority;
+        uint64_t runtime, deadline, period;
+    } attributes = { 0 };
+    /* RESET_ON_FORK would take a negative nice value from other threads. */
+    if (syscall(SYS_sched_getattr, 0, &attributes, sizeof(attributes), 0) ||
+        attributes.policy != SCHED_OTHER || attributes.nice < 0)
+        return;
+    attributes.flags = RESET_ON_FORK;
+    attributes.runtime = SLICE_NS;
+    (void)syscall(SYS_sched_setattr, 0, &attributes, 0); /* only a hint */
 }
