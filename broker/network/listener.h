@@ -71,6 +71,7 @@ struct listeners {
     struct list dirty;         /* sockets with output to send (struct socket) */
     struct list handshakes;    /* steps of TLS handshakes that wait for a thread (socket_tls.c) */
     size_t handshakes_running; /* steps on the threads of the pool */
+    size_t handshakes_max;     /* 0: not known yet */
     struct list unfinished;    /* TLS connections that have begun a handshake (socket_tls.c) */
     size_t unfinished_count;
     uint8_t *tls_input; /* received bytes of the TLS connection that is being read; may be NULL */

@@ -175,7 +175,10 @@ static void handshakes_start(struct listeners *listeners)
     struct list *node;
     if (listeners->broker->stopping) /* the thread pool must become idle */
         return;
-    while (listeners->handshakes_running < HANDSHAKES_MAX &&
+    if (!listeners->handshakes_max)
+        listeners->handshakes_max =
+            sysconf(_SC_NPROCESSORS_ONLN) > HANDSHAKES_MAX ? HANDSHAKES_MAX : 1;
+    while (listeners->handshakes_running < listeners->handshakes_max &&
            (node = list_first(&listeners->handshakes))) {
         struct socket_tls *tls = list_entry(node, struct socket_tls, link);
         if (!tls->session && listeners->unfinished_count >= UNFINISHED_MAX) {

@@ -24,7 +24,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/resource.h>
 #include <sys/socket.h>
 #include <time.h>
 #include <unistd.h>
@@ -34,7 +33,6 @@ enum {
     PARALLEL_MAX = 64,
     REQUEST_MAX = 64 * 1024,
     TIMES_MAX = 600 * 1000, /* ten minutes */
-    LOWEST_PRIORITY = 19,
     PAUSE_NS = 1000 * 1000, /* between a response and the next request */
 };
 static const int64_t second_ns = 1000 * 1000 * 1000;
@@ -81,8 +79,8 @@ static int connect_to(uint16_t port)
 static void *make_handshakes(void *argument)
 {
     struct handshakes *all = argument;
-    must(sched_setscheduler(0, SCHED_OTHER, &(struct sched_param){ 0 }) == 0, "setscheduler");
-    must(setpriority(PRIO_PROCESS, 0, LOWEST_PRIORITY) == 0, "setpriority"); /* of this thread */
+    /* With only a low nice value, the broker would wait for the end of this thread's time slice. */
+    must(sched_setscheduler(0, SCHED_IDLE, &(struct sched_param){ 0 }) == 0, "setscheduler");
     while (atomic_fetch_sub(&all->left, 1) > 0) {
         int fd = connect_to(all->port);
         SSL *session = SSL_new(all->context);
@@ -154,6 +152,17 @@ static SSL_CTX *trust(const char *certificate)
     return context;
 }
 
+/* Linux can share the processors among sessions first. Then the priority of a thread counts only
+ * inside its session. */
+static void lower_session(void)
+{
+    FILE *file = getsid(0) == getpid() ? fopen("/proc/self/autogroup", "w") : NULL;
+    if (!file)
+        return;
+    (void)fputs("19", file);
+    (void)fclose(file);
+}
+
 static size_t read_request(const char *path, uint8_t *to)
 {
     FILE *file = fopen(path, "rb");
@@ -184,6 +193,7 @@ int main(int argc, char **argv)
     must(parallel > 0 && parallel <= PARALLEL_MAX, "PARALLEL");
     /* Without the right to do this, the times include those in which this thread waits. */
     (void)sched_setscheduler(0, SCHED_FIFO, &(struct sched_param){ .sched_priority = 1 });
+    lower_session();
     int fd = connect_to((uint16_t)strtoul(argv[1], NULL, 10));
     measure(fd, request, size, now_ns() + QUIET_S * second_ns, &handshakes, &times);
     print_times(&times);
