@@ -104,6 +104,7 @@ processors_sources = isolation_sources + files(
   'runner_restore.c',
   'runner_writers.c',
   'runs.c',
+  'saved_task.c',
   'watchdog.c',
   'workers.c',
   'writers.c',
