@@ -308,25 +308,38 @@ bool session_error_is_temporary(rd_kafka_resp_err_t error)
            error == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN;
 }
 
-/* Return a note if a login may have failed because librdkafka before 2.6.1 repeats its nonce in
- * SCRAM. Kafka refuses this since version 4, and reports invalid credentials. */
-static const char *scram_note(const struct session *session)
+/* Return whether the broker has refused the credentials of a login with SCRAM. */
+static bool is_scram_refused(const struct session *session)
 {
-    bool scram = session->authentication_failed && strstr(session->connection_error, "SCRAM");
+    return session->authentication_failed && strstr(session->connection_error, "SCRAM") &&
+           strstr(session->connection_error, "invalid credentials");
+}
 
-    return scram && rd_kafka_version() < 0x020601ff
-               ? "; librdkafka before 2.6.1 cannot log in to Kafka 4 with SCRAM, and this is "
-               : NULL;
+/* Report a refused login with SCRAM. librdkafka before 2.6.1 repeats its nonce. Kafka refuses this
+ * since version 4, with the same response as for a wrong password. */
+static int scram_refused(const struct session *session)
+{
+    const struct settings *settings = &session->common->settings;
+
+    command_error(
+        settings, "cannot log in to %s: %s", session->bootstrap, session->connection_error);
+    if (rd_kafka_version() < 0x020601ff)
+        command_error(settings,
+            "librdkafka before 2.6.1 cannot log in to Kafka 4 with SCRAM, and this is %s; if the "
+            "password is right, use a newer librdkafka (with LD_LIBRARY_PATH, or build Millrace "
+            "with it) or another sasl.mechanism",
+            rd_kafka_version_str());
+    return EXIT_FAILED;
 }
 
 static int session_unreachable(struct session *session)
 {
     rd_kafka_poll(session->rk, 0);
-    const char *note = scram_note(session);
-    command_error(&session->common->settings, "cannot reach %s within %d s%s%s%s%s",
-        session->bootstrap, session_timeout_ms(session) / 1000,
-        session->connection_error[0] ? ": " : ": no broker answers", session->connection_error,
-        note ? note : "", note ? rd_kafka_version_str() : "");
+    if (is_scram_refused(session))
+        return scram_refused(session);
+    command_error(&session->common->settings, "cannot reach %s within %d s%s%s", session->bootstrap,
+        session_timeout_ms(session) / 1000,
+        session->connection_error[0] ? ": " : ": no broker answers", session->connection_error);
     return session->authentication_failed ? EXIT_FAILED : EXIT_UNREACHABLE;
 }
 
@@ -362,10 +375,14 @@ static int wait_for_metadata(
     int64_t end = session_now_ms() + whole;
 
     rd_kafka_resp_err_t error = ask_metadata(session, topic, first, ret);
+    if (is_connection_error(error)) {
+        rd_kafka_poll(session->rk, 0);
+        if (is_scram_refused(session))
+            return scram_refused(session);
+    }
     if (is_connection_error(error) && !isatty(STDERR_FILENO) && session_now_ms() < end) {
         error = ask_metadata(session, topic, (int)(end - session_now_ms()), ret);
     } else if (is_connection_error(error) && session_now_ms() < end) {
-        rd_kafka_poll(session->rk, 0);
         (void)fprintf(stderr, "waiting for %s%s%s\n", session->bootstrap,
             session->connection_error[0] ? ": " : "", session->connection_error);
         error = ask_metadata(session, topic, (int)(end - session_now_ms()), ret);

@@ -236,12 +236,13 @@ ssl.keystore.location={pem}
         assert client("topics", "create", "t", directory=directory, config=path).stderr == b""
         client("produce", "t", "-q", directory=directory, config=path, input="hello")
         assert client("consume", "t", directory=directory, config=path).stdout == b"hello\n"
-        done = client("topics", "list", "-X", "sasl.mechanism=SCRAM-SHA-256", "--timeout", "1", directory=directory,
-                      config=path, check=False)
+        done = client("topics", "list", "-X", "sasl.mechanism=SCRAM-SHA-256", "--timeout", "600", directory=directory,
+                      config=path, check=False)  # ends at once
         assert done.returncode == 1 and b"invalid credentials" in done.stderr, done
         version = harness.run(["pkg-config", "--modversion", "rdkafka"]).stdout.decode().split(".")
         if [*map(int, version)] < [2, 6, 1]:
             assert b"librdkafka before 2.6.1 cannot log in to Kafka 4 with SCRAM" in done.stderr, done
+            assert b"LD_LIBRARY_PATH" in done.stderr, done
         assert login.logins and all(one.endswith(b'\0alice\0se;cr"et') for one in login.logins), login.logins
 
 
