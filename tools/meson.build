@@ -1,6 +1,7 @@
 # The command line. The executables themselves are made by the root's meson.build.
 jansson_dep = dependency('jansson')
-rdkafka_dep = dependency('rdkafka', version: '>=2.0')
+# The header of newer versions causes warnings.
+rdkafka_dep = dependency('rdkafka', version: '>=2.0', include_type: 'system')
 edit_dep = dependency('libedit')
 
 # Debian's libhttp-parser-dev brings no pkg-config file.

@@ -6,9 +6,9 @@ real_platform_dep = declare_dependency(link_with: real_platform_lib, dependencie
 
 benches = {
   'batch': [protocol_dep],
-  'client': [dependency('rdkafka')],
+  'client': [rdkafka_dep],
   'handshakes': [dependency('openssl'), dependency('threads')],
-  'library': [dependency('millrace'), dependency('rdkafka')],
+  'library': [dependency('millrace'), rdkafka_dep],
   'processors': [real_platform_dep, declare_dependency(link_with: hashtags_lib)],
   'storage': [real_platform_dep, dependency('threads')],
 }
