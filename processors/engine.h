@@ -11,6 +11,7 @@
 #ifndef PROCESSORS_ENGINE_H
 #define PROCESSORS_ENGINE_H
 
+#include "processors/activity.h"
 #include "processors/isolation/worker_process.h"
 #include "processors/plugin/plugin.h"
 #include "processors/processors.h"
@@ -252,9 +253,6 @@ struct runner_input {
         struct aborted_batches aborted;
     } chunks[RUNNER_CHUNKS]; /* read, but not yet passed to the task */
     size_t chunk_count;
-    /* monotonic time since which the input has held the watermark back; -1: it does not */
-    int64_t behind_since_ns;
-    bool advanced;           /* records were processed since behind_since_ns was updated */
     struct writers *writers; /* of an internal topic; otherwise NULL */
     int64_t submitted;       /* position in the last write batch that log_commit accepted */
     int64_t committed;       /* position in the last durable write batch */
@@ -306,8 +304,7 @@ struct runner {
     int64_t not_before_ns; /* earliest start of the next step (retry, commit interval, pause) */
     int64_t retry_ms;
     int64_t pause_ms; /* see runner_pause.c */
-    /* monotonic time since which all records of all inputs are processed; -1: some are not */
-    int64_t quiet_since_ns;
+    struct activity activity;
 
     size_t restoring; /* index of the store that is being restored */
     struct log *restore_log;

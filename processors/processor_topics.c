@@ -4,58 +4,21 @@
 #include <string.h>
 
 #include "processors/growth.h"
+#include "processors/plugin/targets.h"
 #include "processors/processor.h"
 #include "protocol/base/mem.h"
 
 void processor_name_targets(struct processor *processor)
 {
-    const struct settings *settings = &processor->settings;
     processor_free_targets(processor);
     processor->targets =
-        mem_zalloc(settings->output_count + settings->store_count + 1, sizeof(char *));
-    for (size_t i = 0; i < settings->output_count; i++)
-        processor->targets[processor->target_count++] = mem_strdup(settings->outputs[i]);
-    for (size_t i = 0; i < settings->store_count; i++) {
-        const mr_store_decl *store = settings->stores[i].decl;
-        processor->targets[processor->target_count++] =
-            store->kind == STORE_TIMERS
-                ? mem_printf("%s.timers", processor->name)
-                : mem_printf("%s-%s-changelog", processor->name, store->name);
-    }
-    processor->targets[processor->target_count++] = mem_printf("%s.dead", processor->name);
+        targets_name(&processor->settings, processor->name, &processor->target_count);
 }
 
 int processor_check_topics(struct processor *processor)
 {
-    const struct settings *settings = &processor->settings;
-    for (size_t i = 0; i < processor->target_count; i++) {
-        const char *target = processor->targets[i];
-        if (strlen(target) > 249)
-            return processor_refuse(processor,
-                "the topic name '%.100s...' would be longer than 249 characters", target);
-        for (size_t j = 0; j < settings->input_count; j++) {
-            if (strcmp(settings->inputs[j], target) == 0)
-                return processor_refuse(processor,
-                    "topic '%s' is used as input and as output; set another name in the "
-                    "configuration",
-                    target);
-        }
-        for (size_t j = 0; j < i; j++) {
-            if (strcmp(processor->targets[j], target) == 0)
-                return processor_refuse(processor,
-                    "topic '%s' is used for two outputs; set another name in the configuration",
-                    target);
-        }
-    }
-    for (size_t i = 0; i < settings->input_count; i++) {
-        for (size_t j = 0; j < i; j++) {
-            if (strcmp(settings->inputs[i], settings->inputs[j]) == 0)
-                return processor_refuse(processor,
-                    "topic '%s' is used for two inputs; set another name in the configuration",
-                    settings->inputs[i]);
-        }
-    }
-    return 0;
+    return targets_check(&processor->settings, processor->targets, processor->target_count,
+        processor->reason, sizeof(processor->reason));
 }
 
 /* ---- partitions ------------------------------------------------------------------------------ */
@@ -247,9 +210,7 @@ static int add_topic(const struct processor *processor, struct write_batch *writ
     char policy[] = "cleanup.policy", compact[] = "compact", delete[] = "delete";
     char time[] = "retention.ms", size[] = "retention.bytes", never[] = "-1";
     const struct topic_config_entry compacted[] = { { policy, compact } };
-    /* Processed records leave the disk with their segment. Kafka Streams uses the same size for its
-     * repartition topics. */
-    char segment[] = "segment.bytes", segment_size[] = "52428800";
+    char segment[] = "segment.bytes", segment_size[] = TARGETS_INTERNAL_SEGMENT_BYTES;
     char delay[] = "file.delete.delay.ms", none[] = "0";
     const struct topic_config_entry internal[] = { { policy, delete }, { time, never },
         { size, never }, { segment, segment_size }, { delay, none } };

@@ -48,9 +48,6 @@ void runner_update_idle(struct runner *runner, int64_t now);
 /* Return the offset after the last batch, or -1 if the buffer does not consist of whole batches. */
 int64_t runner_chunk_end(const struct buffer *buffer);
 
-/* Return whether no input has had a new record for idle.ms. */
-bool runner_is_silent(const struct runner *runner, int64_t now);
-
 /* ---- runner_writers.c: reading internal topics ----------------------------------------------- */
 
 /* Restore the times of the writers, and save them in `writes`. */
@@ -64,10 +61,6 @@ void runner_pass_statements(struct runner_input *input);
 /* Return whether all records of an input are processed. The task's position can be before the end,
  * if only statements follow. */
 bool runner_is_consumed(const struct runner_input *input);
-/* Set the times of the internal inputs, and whether they are active. `newest` is the greatest time
- * of all inputs. Returns when this changes next, or INT64_MAX. In a bounded run, only writers that
- * have finished are idle, and they never count. */
-int64_t runner_update_writers(struct runner *runner, int64_t now, bool silence, int64_t newest);
 /* Return whether the processor that writes an internal input has finished a bounded run. */
 bool runner_writer_has_finished(const struct runner_input *input);
 /* Return the position up to which all other processors that read a partition have committed its

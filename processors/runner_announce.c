@@ -11,65 +11,12 @@
 
 enum { STATEMENT_MS = 100 };
 
-static bool is_internal(const struct settings *settings, size_t output)
-{
-    return settings->processor->outputs[output]->flags & MR_TOPIC_INTERNAL;
-}
-
-static bool writes_internal(const struct settings *settings)
-{
-    bool writes = false;
-    for (size_t i = 0; i < settings->output_count; i++)
-        writes |= is_internal(settings, i);
-    return writes;
-}
-
-/* Return how long after its end a window can close. Its results belong to the time of its end. */
-static int64_t results_delay(const struct settings *settings)
-{
-    int64_t most = 0;
-    for (size_t i = 0; i < settings->store_count; i++) {
-        const struct window_spec *window = settings->stores[i].window;
-        int64_t own = !window                          ? 0
-                      : window->kind == MR_WIN_SESSION ? window->grace_ms + window->size_ms
-                                                       : window->grace_ms;
-        most = own > most ? own : most;
-    }
-    return most;
-}
-
-/* Return the time that the task has reached in a silence, in steps of idle.ms. */
-static int64_t silent_time(const struct runner *runner, int64_t now)
-{
-    const struct settings *settings = &runner->processor->settings;
-    int64_t idle_ns = settings->idle_ms * CLOCK_NS_PER_MS;
-    int64_t newest = task_newest_time(runner->task), due = runner->task->next_due;
-    if (newest != TASK_NO_TIME && settings->idle_advance == IDLE_ELAPSED)
-        newest += (now - runner->quiet_since_ns) / idle_ns * settings->idle_ms;
-    return newest < due ? newest : due - 1;
-}
-
 /* Return the announcement that the task can make now. */
 static struct writer_statement current_statement(const struct runner *runner, int64_t now)
 {
-    const struct task *task = runner->task;
-    struct writer_statement statement = { .task = runner->index,
-        .task_count = (int32_t)runner->processor->runner_count,
-        .time = runner->stated.time };
-    if (task->next_due <= task->watermark)
-        return statement; /* results for times that have passed are still to come */
-    int64_t time = task->watermark;
-    if (runner->processor->bounded) {
-        statement.idle = task->finished;
-    } else if (runner_is_silent(runner, now)) {
-        statement.idle = task->next_due == INT64_MAX;
-        int64_t silent = silent_time(runner, now);
-        time = silent > time ? silent : time;
-    }
-    if (time != TASK_NO_TIME)
-        time -= results_delay(&runner->processor->settings);
-    if (time >= 0 && time > statement.time)
-        statement.time = time;
+    struct writer_statement statement =
+        activity_statement(&runner->activity, runner->processor->bounded, runner->stated.time, now);
+    statement.task_count = (int32_t)runner->processor->runner_count;
     return statement;
 }
 
@@ -91,9 +38,10 @@ static void add_statement(
         statement, clock_wall_ms(runner->owner->platform->clock), &runner->statement);
     struct bytes batch = bytes_of(runner->statement.data, runner->statement.len);
     for (size_t i = 0; i < settings->output_count; i++) {
-        const struct topic *topic = is_internal(settings, i) ? storage_topic(runner->owner->storage,
-                                                                   bytes_text(settings->outputs[i]))
-                                                             : NULL;
+        const struct topic *topic =
+            settings_output_is_internal(settings, i)
+                ? storage_topic(runner->owner->storage, bytes_text(settings->outputs[i]))
+                : NULL;
         for (int32_t p = 0; topic && p < topic->log_count; p++)
             write_batch_append(&runner->writes, topic->logs[p], batch);
     }
@@ -104,7 +52,7 @@ void runner_add_statement(struct runner *runner)
 {
     int64_t now = runner_now_ns(runner);
     runner->stating = runner->stated;
-    if (!writes_internal(&runner->processor->settings))
+    if (!activity_has_readers(&runner->processor->settings))
         return;
     struct writer_statement statement = current_statement(runner, now);
     bool is_due = !runner->stated.made || statement.idle != runner->stated.idle ||
@@ -139,7 +87,7 @@ static void commit_statement(
 void runner_update_statement(struct runner *runner, int64_t now)
 {
     const struct settings *settings = &runner->processor->settings;
-    if (!writes_internal(settings))
+    if (!activity_has_readers(settings))
         return;
     int64_t idle_ns = settings->idle_ms * CLOCK_NS_PER_MS;
     int64_t next_ns = runner->stated.at_ns + STATEMENT_MS * CLOCK_NS_PER_MS;
@@ -151,6 +99,6 @@ void runner_update_statement(struct runner *runner, int64_t now)
         commit_statement(runner, &statement, now);
     else if (is_new(runner, &statement) && !runner->step_needed)
         runner_set_timer(runner, next_ns > now ? next_ns : now + STATEMENT_MS * CLOCK_NS_PER_MS);
-    if (runner->quiet_since_ns >= 0 && !statement.idle)
-        runner_set_timer(runner, now + idle_ns - (now - runner->quiet_since_ns) % idle_ns);
+    if (runner->activity.quiet_since_ns >= 0 && !statement.idle)
+        runner_set_timer(runner, now + idle_ns - (now - runner->activity.quiet_since_ns) % idle_ns);
 }

@@ -159,13 +159,6 @@ static void runner_skip_missing(struct runner_input *input, struct task_input *t
     task_input->skip_to = skip_to;
 }
 
-static bool runner_is_caught_up(const struct runner_input *input, const struct input_reader *reader)
-{
-    if (input->writers)
-        return runner_is_consumed(input) && writers_are_idle(input->writers);
-    return !input->chunk_count && reader->position >= runner_input_end(input);
-}
-
 /* Return whether the run is bounded and all records of all inputs are processed. */
 static bool runner_has_ended(const struct runner *runner)
 {
@@ -173,200 +166,57 @@ static bool runner_has_ended(const struct runner *runner)
     bool ended = runner->processor->bounded && !(growth && growth->required);
     for (size_t i = 0; ended && i < runner->input_count; i++) {
         const struct runner_input *input = &runner->inputs[i];
-        ended = input->writers ? runner_is_consumed(input) && runner_writer_has_finished(input)
-                               : runner_is_caught_up(input, &runner->task->inputs[i].reader);
+        ended = runner->activity.inputs[i].consumed &&
+                (!input->writers || runner_writer_has_finished(input));
     }
     return ended;
 }
 
-/* Return for how long all inputs must be without new records until there is a silence. Writers of
- * internal topics have already waited before they are idle. */
-static int64_t runner_silence_ns(const struct runner *runner)
+static void runner_apply_change(struct runner *runner, struct activity_change change)
 {
-    bool waited = true;
-    for (size_t i = 0; i < runner->input_count; i++)
-        waited &= runner->inputs[i].writers != NULL;
-    return waited ? 0 : runner->processor->settings.idle_ms * CLOCK_NS_PER_MS;
-}
-
-bool runner_is_silent(const struct runner *runner, int64_t now)
-{
-    return runner->quiet_since_ns >= 0 && now - runner->quiet_since_ns >= runner_silence_ns(runner);
-}
-
-/* Update quiet_since_ns. Returns whether there is a silence: no input has had a new record for
- * idle.ms. At the end of a silence, each input may hold the watermark back again. */
-static bool runner_update_silence(struct runner *runner, int64_t now)
-{
-    bool quiet = true;
-    for (size_t i = 0; i < runner->input_count; i++)
-        quiet &= runner_is_caught_up(&runner->inputs[i], &runner->task->inputs[i].reader);
-    int64_t since = runner->quiet_since_ns;
-    bool silence = runner_is_silent(runner, now);
-    for (size_t i = 0; silence && !quiet && i < runner->input_count; i++)
-        runner->inputs[i].behind_since_ns = -1;
-    if (!quiet)
-        runner->quiet_since_ns = -1;
-    else if (since < 0)
-        runner->quiet_since_ns = now;
-    return silence && quiet;
-}
-
-/* Return until when the input is active although all its records are processed. INT64_MAX: it does
- * not hold the watermark back, because no other input has passed its time (`newest` is the greatest
- * time). */
-static int64_t runner_active_until(
-    struct runner_input *input, const struct task_input *task_input, int64_t newest, int64_t now)
-{
-    const struct partition_clock *clock = &task_input->time.clock;
-    bool behind = clock->time < newest;
-    /* A single record after a long pause leaves the time as it was. So if the others had stopped to
-     * wait for this input, they don't start again. */
-    bool restart = input->advanced && clock->unconfirmed == TASK_NO_TIME;
-    input->advanced = false;
-    if (!behind || restart)
-        input->behind_since_ns = -1;
-    if (!behind)
-        return INT64_MAX;
-    if (input->behind_since_ns < 0)
-        input->behind_since_ns = now;
-    return input->behind_since_ns + input->runner->processor->settings.idle_ms * CLOCK_NS_PER_MS;
-}
-
-/* Update which inputs are active. Returns when this changes next, or INT64_MAX. */
-static int64_t runner_update_active(struct runner *runner, int64_t now, bool silence)
-{
-    struct task *task = runner->task;
-    int64_t newest = TASK_NO_TIME, next_ns = INT64_MAX;
-    for (size_t i = 0; i < task->input_count; i++) {
-        const struct writers *writers = runner->inputs[i].writers;
-        int64_t time = writers ? writers_newest_time(writers) : task->inputs[i].time.clock.time;
-        newest = time > newest ? time : newest;
-    }
-    next_ns = runner_update_writers(runner, now, silence, newest);
-    for (size_t i = 0; i < runner->input_count; i++) {
-        struct runner_input *input = &runner->inputs[i];
-        struct task_input *task_input = &task->inputs[i];
-        bool active = true;
-        if (input->writers)
-            continue;
-        if (runner_is_caught_up(input, &task_input->reader)) {
-            int64_t until = runner_active_until(input, task_input, newest, now);
-            active = !silence && until > now;
-            if (active && until < next_ns)
-                next_ns = until;
-        } else {
-            input->advanced = true;
-        }
-        if (active != task_input->active && task->next_due != INT64_MAX)
-            runner->step_needed = true;
-        task_input->active = active;
-    }
-    return next_ns;
-}
-
-/* Return the monotonic time in `ms` milliseconds, or INT64_MAX if this is too far away. */
-static int64_t time_after(int64_t now, int64_t ms)
-{
-    return ms < (INT64_MAX - now) / CLOCK_NS_PER_MS ? now + ms * CLOCK_NS_PER_MS : INT64_MAX;
-}
-
-/* Return the watermark that the setting idle.advance defines during a silence. *ret_due_ns is when
- * this watermark closes the next window, or INT64_MAX if it already does or never will. */
-static int64_t runner_idle_watermark(const struct runner *runner, int64_t now, int64_t *ret_due_ns)
-{
-    enum idle_advance advance = runner->processor->settings.idle_advance;
-    int64_t due = runner->task->next_due, to = task_newest_time(runner->task);
-    *ret_due_ns = INT64_MAX;
-    if (advance == IDLE_NONE || (advance == IDLE_ELAPSED && to == TASK_NO_TIME))
-        return TASK_NO_TIME;
-    if (advance == IDLE_ELAPSED)
-        to += (now - runner->quiet_since_ns) / CLOCK_NS_PER_MS;
-    else
-        to = clock_wall_ms(runner->owner->platform->clock);
-    if (due > to)
-        *ret_due_ns = time_after(now, due - to);
-    return to;
-}
-
-/* Run a step, or set the timer, for the next timer of the plugin that waits for the wall-clock
- * time. */
-static void runner_update_wall_timer(struct runner *runner, int64_t now)
-{
-    int64_t due = runner->task->next_wall_ms;
-    if (due == INT64_MAX)
-        return;
-    int64_t wait_ms = due - clock_wall_ms(runner->owner->platform->clock);
-    if (wait_ms <= 0)
-        runner->step_needed = true;
-    else if (time_after(now, wait_ms) != INT64_MAX)
-        runner_set_timer(runner, time_after(now, wait_ms));
-}
-
-/* Update which inputs of a bounded run are active, and whether the run ends. An input without any
- * record is not active. All others stay active until the run ends, however long that takes. So the
- * order in which windows close depends only on the records. */
-static void runner_update_bounded(struct runner *runner)
-{
-    struct task *task = runner->task;
-    (void)runner_update_writers(runner, 0, false, INT64_MAX);
-    for (size_t i = 0; i < runner->input_count; i++) {
-        const struct runner_input *input = &runner->inputs[i];
-        struct task_input *task_input = &task->inputs[i];
-        if (!input->writers)
-            task_input->active = task_input->time.order.ts != TASK_NO_TIME ||
-                                 !runner_is_caught_up(input, &task_input->reader);
-    }
-    task->advance_to = TASK_NO_TIME;
-    task->finish = runner_has_ended(runner);
-    runner->step_needed |= task->finish;
+    runner->step_needed |= change.step_needed;
+    if (change.next_ns != INT64_MAX)
+        runner_set_timer(runner, change.next_ns);
 }
 
 /* Free the memory that is shared with the worker process when the silence begins. */
-static void runner_trim_buffers(struct runner *runner, bool silence)
+static void runner_trim_buffers(struct runner *runner, int64_t now)
 {
     const struct buffer_pool *buffers = processor_buffers(runner->processor, runner->task);
     if (!buffers || !buffers->region_used)
         return;
-    if (silence)
+    int64_t silence_ns = activity_silence_ns(&runner->activity);
+    if (now >= silence_ns)
         processor_trim_buffers(runner->processor, runner->task);
-    else if (runner->quiet_since_ns >= 0)
-        runner_set_timer(runner, runner->quiet_since_ns + runner_silence_ns(runner));
+    else if (silence_ns != INT64_MAX)
+        runner_set_timer(runner, silence_ns);
 }
 
 void runner_update_idle(struct runner *runner, int64_t now)
 {
     struct task *task = runner->task;
+    int64_t wall_ms = clock_wall_ms(runner->owner->platform->clock);
     for (size_t i = 0; i < runner->input_count; i++) {
         struct runner_input *input = &runner->inputs[i];
-        bool stored = input->next_offset < runner_input_end(input);
+        int64_t end = runner_input_end(input);
+        bool stored = input->next_offset < end;
         runner_pass_statements(input);
         runner_skip_missing(input, &task->inputs[i]);
         if (task->inputs[i].stored && !stored && runner->input_count > 1)
             runner->step_needed = true; /* other inputs may have waited for these records */
         task->inputs[i].stored = stored;
+        runner->activity.inputs[i].consumed =
+            input->writers ? runner_is_consumed(input)
+                           : !input->chunk_count && task->inputs[i].reader.position >= end;
     }
-    runner_update_wall_timer(runner, now);
+    runner_apply_change(runner, activity_wall_timer(task, now, wall_ms));
     if (growth_align(runner))
         return;
     if (runner->processor->bounded) {
-        runner_update_bounded(runner);
+        task->finish = runner_has_ended(runner);
+        runner->step_needed |= activity_update_bounded(&runner->activity) || task->finish;
         return;
     }
-    bool silence = runner_update_silence(runner, now);
-    int64_t next_ns = runner_update_active(runner, now, silence);
-    runner_trim_buffers(runner, silence);
-    task->advance_to = TASK_NO_TIME;
-    if (task->next_due == INT64_MAX)
-        return;
-    if (silence) {
-        task->advance_to = runner_idle_watermark(runner, now, &next_ns);
-        if (task->advance_to >= task->next_due && task->watermark < task->next_due)
-            runner->step_needed = true;
-    } else if (runner->quiet_since_ns >= 0) {
-        int64_t silent_ns = runner->quiet_since_ns + runner_silence_ns(runner);
-        next_ns = silent_ns < next_ns ? silent_ns : next_ns;
-    }
-    if (next_ns != INT64_MAX)
-        runner_set_timer(runner, next_ns);
+    runner_apply_change(runner, activity_update(&runner->activity, now, wall_ms));
+    runner_trim_buffers(runner, now);
 }

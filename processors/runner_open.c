@@ -44,7 +44,6 @@ static void runner_add_input(struct runner *runner, const struct task_checkpoint
         .read = { .log = log, .done = runner_read_done },
         .next_offset = begin.position,
         .stop_at = begin.stop_at < end ? begin.stop_at : end,
-        .behind_since_ns = -1,
         .writers = internal ? mem_zalloc(1, sizeof(struct writers)) : NULL,
         .committed = begin.position,
     };
@@ -69,6 +68,9 @@ static void runner_add_inputs(struct runner *runner, const struct task_checkpoin
      * which may move the array. */
     for (size_t i = 0; i < runner->input_count; i++)
         list_init(&runner->inputs[i].waiter.link);
+    activity_init(&runner->activity, runner->task);
+    for (size_t i = 0; i < runner->input_count; i++)
+        runner->activity.inputs[i].writers = runner->inputs[i].writers;
 }
 
 /* Find the changelogs that the checkpoint refers to. If the checkpoint does not have a store, the
@@ -116,7 +118,6 @@ int runner_read_checkpoint(
 void runner_open_task(struct runner *runner)
 {
     runner->state = RUNNER_RESTORING;
-    runner->quiet_since_ns = -1;
     runner->stated = (struct runner_stated){ .time = TASK_NO_TIME };
     runner->saved_writers.len = 0;
     runner->task = task_create(&runner->processor->settings, runner->index);
@@ -151,6 +152,7 @@ void runner_close_task(struct runner *runner)
             writers_done(runner->inputs[i].writers);
         mem_free(runner->inputs[i].writers);
     }
+    activity_done(&runner->activity);
     mem_free(runner->inputs);
     runner->inputs = NULL;
     runner->input_count = 0;

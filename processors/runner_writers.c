@@ -154,33 +154,6 @@ bool runner_writer_has_finished(const struct runner_input *input)
     return writer && runs_has_finished(writer);
 }
 
-int64_t runner_update_writers(struct runner *runner, int64_t now, bool silence, int64_t newest)
-{
-    struct task *task = runner->task;
-    bool bounded = runner->processor->bounded;
-    int64_t next_ns = INT64_MAX;
-    for (size_t i = 0; i < runner->input_count; i++) {
-        struct runner_input *input = &runner->inputs[i];
-        struct partition_clock *clock = &task->inputs[i].time.clock;
-        if (!input->writers)
-            continue;
-        const struct writers_moment moment = {
-            .now_ns = now,
-            .idle_ns = bounded ? 0 : runner->processor->settings.idle_ms * CLOCK_NS_PER_MS,
-            .newest = newest,
-            .caught_up = bounded || runner_is_consumed(input),
-            .silence = silence,
-        };
-        int64_t time;
-        int64_t until = writers_update(input->writers, &moment, &time, &task->inputs[i].active);
-        next_ns = until < next_ns ? until : next_ns;
-        if (time != clock->time && task->next_due != INT64_MAX && time >= task->next_due)
-            runner->step_needed = true;
-        clock->time = time;
-    }
-    return next_ns;
-}
-
 /* ---- deleting processed records -------------------------------------------------------------- */
 
 /* Return the position up to which a processor has committed the records of a partition. Returns

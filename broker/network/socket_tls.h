@@ -4,8 +4,8 @@
  * OpenSSL works directly on the non-blocking descriptor. The steps of a handshake, which take some
  * milliseconds of computing, run on the thread pool. Until a step is done, the event loop does not
  * use the descriptor. At most HANDSHAKES_MAX steps run at the same time, so that the storage always
- * finds a free thread, and only one if the loop would otherwise find no free processor. The time limit of a handshake is that of a login
- * (connections.login.max.ms).
+ * finds a free thread, and only one if the loop would otherwise find no free processor. The time
+ * limit of a handshake is that of a login (connections.login.max.ms).
  */
 #ifndef BROKER_NETWORK_SOCKET_TLS_H
 #define BROKER_NETWORK_SOCKET_TLS_H

@@ -11,53 +11,32 @@
 
 /* ---- settings -------------------------------------------------------------------------------- */
 
-/* Return whether a processor has the setting. */
-static bool any_has_key(const struct driver *driver, const char *key)
-{
-    for (size_t i = 0; i < driver->processor_count; i++) {
-        if (settings_has_key(driver->processors[i].declaration, key))
-            return true;
-    }
-    return false;
-}
-
 /* Split the settings of the driver into keys and values. Returns -EINVAL if one has no "=". */
 static int parse_settings(
     struct driver *driver, const struct driver_config *config, char *error, size_t error_size)
 {
     driver->given = mem_zalloc(config->setting_count, sizeof(*driver->given));
     for (size_t i = 0; i < config->setting_count; i++) {
-        const char *text = config->settings[i], *equals = strchr(text, '=');
-        if (!equals || equals == text) {
-            (void)snprintf(error, error_size, "a setting must be KEY=VALUE, not '%s'", text);
-            return -EINVAL;
-        }
-        driver->given[driver->given_count++] =
-            (struct setting){ mem_strndup(text, (size_t)(equals - text)), mem_strdup(equals + 1) };
+        int r = settings_split(config->settings[i], &driver->given[i], error, error_size);
+        if (r)
+            return r;
+        driver->given_count++;
     }
     return 0;
 }
 
-/* Read the settings of a processor. It gets those that it has, and those that no processor has, so
- * that settings_init refuses them. */
 static int read_settings(
     struct driver *driver, struct run_processor *processor, char *error, size_t error_size)
 {
-    struct setting *own = mem_zalloc(driver->given_count, sizeof(*own));
-    size_t count = 0;
-    for (size_t i = 0; i < driver->given_count; i++) {
-        const char *key = driver->given[i].key;
-        if (settings_has_key(processor->declaration, key) || !any_has_key(driver, key))
-            own[count++] = driver->given[i];
-    }
-    int r =
-        settings_init(&processor->settings, processor->declaration, own, count, error, error_size);
+    const mr_processor *const alone[] = { processor->declaration, NULL };
+    int r = settings_init_shared(&processor->settings, processor->declaration,
+        driver->config.processor ? alone : driver->config.module->processors, driver->given,
+        driver->given_count, error, error_size);
     processor->has_settings = r == 0;
     if (r == 0 && !driver->config.processor)
         internal_topics_set(
             &processor->settings, driver->config.module, driver->config.module->name);
     processor->settings.compression = CODEC_NONE;
-    mem_free(own);
     return r;
 }
 

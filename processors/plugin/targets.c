@@ -1,0 +1,63 @@
+/* See targets.h. */
+#include "processors/plugin/targets.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "processors/plugin/module.h"
+#include "protocol/base/mem.h"
+
+char **targets_name(const struct settings *settings, const char *processor, size_t *ret_count)
+{
+    char **targets = mem_zalloc(settings->output_count + settings->store_count + 1, sizeof(char *));
+    size_t count = 0;
+    for (size_t i = 0; i < settings->output_count; i++)
+        targets[count++] = mem_strdup(settings->outputs[i]);
+    for (size_t i = 0; i < settings->store_count; i++) {
+        const mr_store_decl *store = settings->stores[i].decl;
+        targets[count++] = store->kind == STORE_TIMERS
+                               ? mem_printf("%s.timers", processor)
+                               : mem_printf("%s-%s-changelog", processor, store->name);
+    }
+    targets[count++] = mem_printf("%s.dead", processor);
+    *ret_count = count;
+    return targets;
+}
+
+static bool is_among(const char *topic, char *const *topics, size_t count)
+{
+    bool found = false;
+    for (size_t i = 0; i < count; i++)
+        found |= strcmp(topics[i], topic) == 0;
+    return found;
+}
+
+static int refuse_use(const char *topic, const char *use, char *error, size_t error_size)
+{
+    (void)snprintf(error, error_size,
+        "topic '%s' is used %s; set another name in the configuration", topic, use);
+    return -EINVAL;
+}
+
+int targets_check(const struct settings *settings, char *const *targets, size_t count, char *error,
+    size_t error_size)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (strlen(targets[i]) > MODULE_TOPIC_NAME_MAX) {
+            (void)snprintf(error, error_size,
+                "the topic name '%.100s...' would be longer than %d characters", targets[i],
+                MODULE_TOPIC_NAME_MAX);
+            return -EINVAL;
+        }
+        if (is_among(targets[i], settings->inputs, settings->input_count))
+            return refuse_use(targets[i], "as input and as output", error, error_size);
+        if (is_among(targets[i], targets, i))
+            return refuse_use(targets[i], "for two outputs", error, error_size);
+    }
+    for (size_t i = 0; i < settings->input_count; i++) {
+        if (is_among(settings->inputs[i], settings->inputs, i))
+            return refuse_use(settings->inputs[i], "for two inputs", error, error_size);
+    }
+    return 0;
+}

@@ -1,0 +1,19 @@
+/* targets.h - the names of the topics that a processor writes, and the settings of new ones. */
+#ifndef PROCESSORS_PLUGIN_TARGETS_H
+#define PROCESSORS_PLUGIN_TARGETS_H
+
+#include "processors/plugin/settings.h"
+
+/* The size of the segments of an internal topic: processed records leave the disk with their
+ * segment. Kafka Streams uses the same size for its repartition topics. */
+#define TARGETS_INTERNAL_SEGMENT_BYTES "52428800"
+
+/* Return the names in the order of task.targets: outputs, changelogs, dead letters. The caller
+ * frees each name and the array. */
+char **targets_name(const struct settings *settings, const char *processor, size_t *ret_count);
+/* Check that the names are short enough, and that no topic is used twice, also as an input. Returns
+ * 0, or -EINVAL with a message in `error`. */
+int targets_check(const struct settings *settings, char *const *targets, size_t count, char *error,
+    size_t error_size) MUST_CHECK;
+
+#endif
