@@ -206,7 +206,7 @@ struct activity_change activity_wall_timer(const struct task *task, int64_t now_
 
 /* ---- statements ------------------------------------------------------------------------------ */
 
-bool activity_has_readers(const struct settings *settings)
+bool activity_has_readers(const struct task_settings *settings)
 {
     bool writes = false;
     for (size_t i = 0; i < settings->output_count; i++)
@@ -215,7 +215,7 @@ bool activity_has_readers(const struct settings *settings)
 }
 
 /* Return how long after its end a window can close. Its results belong to the time of its end. */
-static int64_t results_delay(const struct settings *settings)
+static int64_t results_delay(const struct task_settings *settings)
 {
     int64_t most = 0;
     for (size_t i = 0; i < settings->store_count; i++) {
@@ -231,7 +231,7 @@ static int64_t results_delay(const struct settings *settings)
 /* Return the time that the task has reached in a silence, in steps of idle.ms. */
 static int64_t silent_time(const struct activity *activity, int64_t now)
 {
-    const struct settings *settings = activity->task->settings;
+    const struct task_settings *settings = activity->task->settings;
     int64_t newest = task_newest_time(activity->task), due = activity->task->next_due;
     if (newest != TASK_NO_TIME && settings->idle_advance == IDLE_ELAPSED)
         newest += (now - activity->quiet_since_ns) / idle_ns(activity) * settings->idle_ms;

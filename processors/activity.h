@@ -45,7 +45,7 @@ struct activity_change activity_wall_timer(
 /* Return when a silence has begun or will begin; INT64_MAX if records are not processed yet. */
 int64_t activity_silence_ns(const struct activity *activity);
 /* Return whether the task writes an internal topic, and so has to make statements. */
-bool activity_has_readers(const struct settings *settings);
+bool activity_has_readers(const struct task_settings *settings);
 /* Return the statement that the task can make now, without task_count. `stated` is the time of its
  * last statement, or TASK_NO_TIME. */
 struct writer_statement activity_statement(

@@ -120,7 +120,7 @@ struct processor {
     struct plugin plugin;
     const mr_module *module;
     const mr_processor *declaration; /* the chosen processor of the module */
-    struct settings settings;
+    struct task_settings settings;
     bool has_settings;
     char **targets; /* names of the topics it writes, in the order of task.targets */
     size_t target_count;

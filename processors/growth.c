@@ -73,7 +73,7 @@ static bool is_spread(const struct processor *processor)
 
 const struct topic *growth_topic(const struct processor *processor, size_t input)
 {
-    const struct settings *settings = &processor->settings;
+    const struct task_settings *settings = &processor->settings;
     return settings->processor->inputs[input]->role == MR_IN_GLOBAL
                ? NULL
                : storage_topic(processor->owner->storage, bytes_text(settings->inputs[input]));

@@ -198,7 +198,7 @@ static void list_checkpoints(struct listing *listing, const struct processor *pr
 
 static void list_processor(struct listing *listing, const struct processor *processor)
 {
-    const struct settings *settings = &processor->settings;
+    const struct task_settings *settings = &processor->settings;
     struct processors_info *info = &listing->info;
     *info = (struct processors_info){
         .name = processor->name ? processor->name : "",

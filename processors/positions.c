@@ -44,7 +44,7 @@ struct task_checkpoint_input positions_start(const struct processor *processor,
 static int64_t first_position(
     const struct processor *processor, size_t input, const struct log *log)
 {
-    const struct settings *settings = &processor->settings;
+    const struct task_settings *settings = &processor->settings;
     const struct processors_load *load = processor->change->load;
     if (load && load->rewind && settings->internal[input])
         return log->high_watermark;
@@ -60,7 +60,7 @@ static int64_t first_position(
 static void set_inputs(
     const struct processor *processor, int32_t task, bool first, struct task_checkpoint *checkpoint)
 {
-    const struct settings *settings = &processor->settings;
+    const struct task_settings *settings = &processor->settings;
     struct task_checkpoint_input *inputs = NULL;
     int32_t tasks = processor_task_count(processor);
     size_t count = 0, capacity = 0;
@@ -136,7 +136,7 @@ static bool delete_entry(void *context, struct bytes key, struct bytes value, ui
 /* Delete all records of the changelogs. */
 static int empty_changelogs(const struct processor *processor, struct write_batch *writes)
 {
-    const struct settings *settings = &processor->settings;
+    const struct task_settings *settings = &processor->settings;
     int r = 0;
     for (size_t i = 0; i < settings->store_count; i++) {
         const char *name = processor->targets[settings->output_count + i];

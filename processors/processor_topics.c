@@ -97,7 +97,7 @@ int32_t processor_partitions(const struct processor *processor)
 
 int32_t processor_stored_tasks(const struct processor *processor)
 {
-    const struct settings *settings = &processor->settings;
+    const struct task_settings *settings = &processor->settings;
     const struct processors_load *load = processor->change ? processor->change->load : NULL;
     int32_t least = 0;
     for (size_t i = 0; i < settings->store_count; i++) {
@@ -114,7 +114,7 @@ int32_t processor_stored_tasks(const struct processor *processor)
 /* Return whether each input that has more than `tasks` partitions has a multiple of it. */
 static bool are_multiples(const struct processor *processor, int32_t tasks)
 {
-    const struct settings *settings = &processor->settings;
+    const struct task_settings *settings = &processor->settings;
     struct partition_search search = { .count = 0 };
     for (size_t i = 0; i < settings->input_count; i++) {
         int32_t partitions = input_partitions(&search, processor, settings->inputs[i]);
@@ -149,7 +149,7 @@ bool processor_task_reads(
 
 int processor_check_partitions(struct processor *processor)
 {
-    const struct settings *settings = &processor->settings;
+    const struct task_settings *settings = &processor->settings;
     struct partition_search search = { .count = 0 };
     const char *first = NULL;
     int32_t first_partitions = 0, tasks = processor_task_count(processor);
@@ -244,7 +244,7 @@ static int check_added(struct processor *processor, int status)
 
 int processor_add_outputs(struct processor *processor, struct write_batch *writes)
 {
-    const struct settings *settings = &processor->settings;
+    const struct task_settings *settings = &processor->settings;
     struct partition_search search = { .count = 0 };
     int r = 0;
     for (size_t i = 0; r == 0 && i < settings->output_count; i++) {
@@ -260,7 +260,7 @@ int processor_add_outputs(struct processor *processor, struct write_batch *write
 
 int processor_add_topics(struct processor *processor, struct write_batch *writes)
 {
-    const struct settings *settings = &processor->settings;
+    const struct task_settings *settings = &processor->settings;
     int32_t default_partitions = processor->owner->config.default_partitions;
     int r = 0;
     for (size_t i = 0; r == 0 && i < settings->input_count; i++)

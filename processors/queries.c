@@ -107,7 +107,7 @@ void runner_refuse_queries(struct runner *runner)
 /* Find the store of this name. Returns false after it has refused the query. */
 static bool find_store(const struct processor *processor, struct processors_query *query)
 {
-    const struct settings *settings = &processor->settings;
+    const struct task_settings *settings = &processor->settings;
     struct out names = { 0 };
     bool found = false;
     for (size_t i = 0; i < settings->store_count && !found; i++) {

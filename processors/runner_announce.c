@@ -32,7 +32,7 @@ static bool is_new(const struct runner *runner, const struct writer_statement *s
 static void add_statement(
     struct runner *runner, const struct writer_statement *statement, int64_t now)
 {
-    const struct settings *settings = &runner->processor->settings;
+    const struct task_settings *settings = &runner->processor->settings;
     runner->statement.len = 0;
     writer_statement_write(
         statement, clock_wall_ms(runner->owner->platform->clock), &runner->statement);
@@ -86,7 +86,7 @@ static void commit_statement(
 
 void runner_update_statement(struct runner *runner, int64_t now)
 {
-    const struct settings *settings = &runner->processor->settings;
+    const struct task_settings *settings = &runner->processor->settings;
     if (!activity_has_readers(settings))
         return;
     int64_t idle_ns = settings->idle_ms * CLOCK_NS_PER_MS;

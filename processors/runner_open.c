@@ -52,7 +52,7 @@ static void runner_add_input(struct runner *runner, const struct task_checkpoint
 static void runner_add_inputs(struct runner *runner, const struct task_checkpoint *checkpoint)
 {
     const struct processor *processor = runner->processor;
-    const struct settings *settings = &processor->settings;
+    const struct task_settings *settings = &processor->settings;
     for (size_t i = 0; i < settings->input_count; i++) {
         const struct topic *topic =
             storage_topic(runner->owner->storage, bytes_text(settings->inputs[i]));

@@ -39,7 +39,7 @@ static bool is_full(const struct runner *runner, const struct log *log)
 /* Return a full partition of an internal topic to which the last step has written, or NULL. */
 static const struct log *find_full_log(const struct runner *runner)
 {
-    const struct settings *settings = &runner->processor->settings;
+    const struct task_settings *settings = &runner->processor->settings;
     const struct task *task = runner->task;
     for (size_t i = 0; i < task->batch_count; i++) {
         uint32_t target = task->batches[i].target;

@@ -46,7 +46,7 @@ static int read_settings(
 bool run_is_written(const struct driver *driver, const char *topic)
 {
     for (size_t i = 0; i < driver->processor_count; i++) {
-        const struct settings *settings = &driver->processors[i].settings;
+        const struct task_settings *settings = &driver->processors[i].settings;
         for (size_t j = 0; j < settings->output_count; j++) {
             if (strcmp(settings->outputs[j], topic) == 0)
                 return true;
@@ -71,7 +71,7 @@ static size_t list_inputs(const struct driver *driver, struct out *names, const 
 {
     size_t count = 0;
     for (size_t i = 0; i < driver->processor_count; i++) {
-        const struct settings *settings = &driver->processors[i].settings;
+        const struct task_settings *settings = &driver->processors[i].settings;
         for (size_t j = 0; j < settings->input_count; j++) {
             const char *topic = settings->inputs[j];
             if (run_is_written(driver, topic) || is_read_before(driver, i, topic))

@@ -42,7 +42,7 @@ struct run_input {
 
 struct run_processor {
     const mr_processor *declaration;
-    struct settings settings;
+    struct task_settings settings;
     bool has_settings, done;
     struct records records;
     struct run_input *inputs;   /* as many as the processor declares */

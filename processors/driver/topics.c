@@ -7,7 +7,7 @@
 
 int run_find_input(const struct run_processor *processor, const char *topic)
 {
-    const struct settings *settings = &processor->settings;
+    const struct task_settings *settings = &processor->settings;
     for (size_t i = 0; i < settings->input_count; i++) {
         if (strcmp(settings->inputs[i], topic) == 0)
             return (int)i;
@@ -53,7 +53,7 @@ static void find_readers(
 
 void run_open_targets(struct driver *driver, struct run_processor *processor)
 {
-    const struct settings *settings = &processor->settings;
+    const struct task_settings *settings = &processor->settings;
     processor->targets = mem_zalloc(settings->output_count + 1, sizeof(*processor->targets));
     for (size_t i = 0; i < settings->output_count; i++) {
         const mr_out_decl *output = processor->declaration->outputs[i];
@@ -70,7 +70,7 @@ void driver_each_topic(const struct driver *driver,
     void (*each)(void *context, const char *topic, bool input), void *context)
 {
     for (size_t i = 0; i < driver->processor_count; i++) {
-        const struct settings *settings = &driver->processors[i].settings;
+        const struct task_settings *settings = &driver->processors[i].settings;
         for (size_t j = 0; j < settings->input_count; j++) {
             if (!settings->internal[j] && !run_is_written(driver, settings->inputs[j]))
                 each(context, settings->inputs[j], true);

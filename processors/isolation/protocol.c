@@ -91,7 +91,7 @@ static int open_task(const uint8_t *inputs, const struct task_checkpoint *start,
     return 0;
 }
 
-int message_open_read(struct fields *from, const struct settings *settings, struct task **ret)
+int message_open_read(struct fields *from, const struct task_settings *settings, struct task **ret)
 {
     struct task_checkpoint start;
     int32_t index = (int32_t)field_get32(from);

@@ -69,7 +69,7 @@ int message_choose_read(
 void message_open_write(const struct task *task, struct out *out);
 /* Create the task with the given settings. */
 int message_open_read(
-    struct fields *from, const struct settings *settings, struct task **ret) MUST_CHECK;
+    struct fields *from, const struct task_settings *settings, struct task **ret) MUST_CHECK;
 
 /* `store`: the chunk is from the changelog of store `index`; otherwise from task.inputs[index].
  * `place`: where its batches are in the shared memory (shared_place); -1: they are the data of this

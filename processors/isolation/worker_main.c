@@ -39,7 +39,7 @@ struct worker {
     struct task_stage *stage;
     struct arena texts;
     struct plugin plugin;
-    struct settings settings;
+    struct task_settings settings;
     bool has_settings;
     struct worker_task {
         uint64_t number;

@@ -171,7 +171,8 @@ static void set_name(char **to, const char *instance, const char *declared)
     *to = mem_printf("%s-%s-repartition", instance, declared);
 }
 
-void internal_topics_set(struct settings *settings, const mr_module *module, const char *instance)
+void internal_topics_set(
+    struct task_settings *settings, const mr_module *module, const char *instance)
 {
     const mr_processor *processor = settings->processor;
     for (size_t i = 0; i < settings->input_count; i++) {

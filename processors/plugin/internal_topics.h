@@ -22,6 +22,7 @@ bool internal_topics_used(const mr_module *module, const mr_processor *processor
 /* Return whether a setting (input.<topic> or output.<topic>) would rename an internal topic. */
 bool internal_topics_renamed(const mr_module *module, const char *key);
 /* Replace the names of internal topics in the settings of a processor by their real names. */
-void internal_topics_set(struct settings *settings, const mr_module *module, const char *instance);
+void internal_topics_set(
+    struct task_settings *settings, const mr_module *module, const char *instance);
 
 #endif

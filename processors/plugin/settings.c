@@ -19,7 +19,7 @@
 #define DAYS_400_MS (INT64_C(400) * 24 * 3600 * 1000)
 
 struct parse {
-    struct settings *settings;
+    struct task_settings *settings;
     char *error;
     size_t error_size;
 };
@@ -88,13 +88,13 @@ static int parse_bool(const char *text, int64_t *ret)
 
 /* ---- the common keys ------------------------------------------------------------------------- */
 
-static int set_start(struct settings *settings, const char *value)
+static int set_start(struct task_settings *settings, const char *value)
 {
     settings->start_latest = strcmp(value, "latest") == 0;
     return settings->start_latest || strcmp(value, "earliest") == 0 ? 0 : -EINVAL;
 }
 
-static int set_idle_ms(struct settings *settings, const char *value)
+static int set_idle_ms(struct task_settings *settings, const char *value)
 {
     return parse_number_within(value, duration_suffixes, 1, DAYS_400_MS, &settings->idle_ms);
 }
@@ -109,7 +109,7 @@ static int parse_word(const char *value, const char *const *words, size_t count)
     return -EINVAL;
 }
 
-static int set_idle_advance(struct settings *settings, const char *value)
+static int set_idle_advance(struct task_settings *settings, const char *value)
 {
     static const char *const words[] = { "elapsed", "wallclock", "none" };
     int word = parse_word(value, words, ARRAY_COUNT(words));
@@ -119,7 +119,7 @@ static int set_idle_advance(struct settings *settings, const char *value)
     return 0;
 }
 
-static int set_on_error(struct settings *settings, const char *value)
+static int set_on_error(struct task_settings *settings, const char *value)
 {
     static const char *const words[] = { "fail", "dead", "drop" };
     int word = parse_word(value, words, ARRAY_COUNT(words));
@@ -129,60 +129,60 @@ static int set_on_error(struct settings *settings, const char *value)
     return 0;
 }
 
-static int set_time_jump_max(struct settings *settings, const char *value)
+static int set_time_jump_max(struct task_settings *settings, const char *value)
 {
     return parse_number_within(
         value, duration_suffixes, 1, DAYS_400_MS, &settings->time_jump_max_ms);
 }
 
 /* Check the value of `align`, which has no effect (see settings.h). */
-static int set_align(struct settings *settings, const char *value)
+static int set_align(struct task_settings *settings, const char *value)
 {
     int64_t unused;
     return parse_bool(value, &unused);
 }
 
-static int set_commit_interval(struct settings *settings, const char *value)
+static int set_commit_interval(struct task_settings *settings, const char *value)
 {
     return parse_number_within(value, duration_suffixes, 0, 60000, &settings->commit_interval_ms);
 }
 
-static int set_max_record(struct settings *settings, const char *value)
+static int set_max_record(struct task_settings *settings, const char *value)
 {
     return parse_number_within(value, duration_suffixes, 1, DAYS_400_MS, &settings->max_record_ms);
 }
 
-static int set_record_timeout(struct settings *settings, const char *value)
+static int set_record_timeout(struct task_settings *settings, const char *value)
 {
     return parse_number_within(
         value, duration_suffixes, 1, DAYS_400_MS, &settings->record_timeout_ms);
 }
 
-static int set_memory_max(struct settings *settings, const char *value)
+static int set_memory_max(struct task_settings *settings, const char *value)
 {
     return parse_number_within(
         value, size_suffixes, 16 << 20, INT64_C(1) << 50, &settings->memory_max);
 }
 
-static int set_workers(struct settings *settings, const char *value)
+static int set_workers(struct task_settings *settings, const char *value)
 {
     return parse_number_within(value, no_suffixes, 1, SETTINGS_WORKERS_MAX, &settings->workers);
 }
 
-static int set_state_bytes(struct settings *settings, const char *value)
+static int set_state_bytes(struct task_settings *settings, const char *value)
 {
     return parse_number_within(
         value, size_suffixes, 1 << 16, INT64_C(2) << 30, &settings->state_bytes_max);
 }
 
-static int set_compression(struct settings *settings, const char *value)
+static int set_compression(struct task_settings *settings, const char *value)
 {
     return codec_by_name(bytes_text(value), &settings->compression) ? 0 : -EINVAL;
 }
 
 static const struct common_key {
     const char *key, *expects;
-    int (*set)(struct settings *settings, const char *value);
+    int (*set)(struct task_settings *settings, const char *value);
 } common_keys[] = {
     { "start", "earliest or latest", set_start },
     { "idle.ms", "a duration from 1 to 400d, such as 5000 or 5s", set_idle_ms },
@@ -416,7 +416,7 @@ static int settings_refuse_unknown(struct parse *parse, const char *key)
 
 static int settings_apply_one(struct parse *parse, const struct setting *given)
 {
-    struct settings *settings = parse->settings;
+    struct task_settings *settings = parse->settings;
     for (size_t i = 0; i < settings->value_count; i++) {
         if (strcmp(settings->values[i].key, given->key) == 0)
             return set_declared_key(parse, i, given->value);
@@ -457,7 +457,7 @@ static uint16_t role_of_store(const mr_processor *processor, size_t store)
 }
 
 /* List the declared stores and, if the processor has timers, the store of the timers. */
-static void list_stores(struct settings *settings, const mr_processor *processor)
+static void list_stores(struct task_settings *settings, const mr_processor *processor)
 {
     size_t declared = settings_list_count((const void *const *)processor->stores);
     settings->store_count = declared + !!processor->timer;
@@ -476,9 +476,9 @@ static void list_stores(struct settings *settings, const mr_processor *processor
         settings->stores[declared].decl = &timers_decl;
 }
 
-static void settings_set_defaults(struct settings *settings, const mr_processor *processor)
+static void settings_set_defaults(struct task_settings *settings, const mr_processor *processor)
 {
-    *settings = (struct settings){
+    *settings = (struct task_settings){
         .processor = processor,
         .input_count = settings_list_count((const void *const *)processor->inputs),
         .output_count = settings_list_count((const void *const *)processor->outputs),
@@ -514,7 +514,7 @@ static void settings_set_defaults(struct settings *settings, const mr_processor 
 
 static int settings_apply_all(struct parse *parse, const struct setting *given, size_t given_count)
 {
-    struct settings *settings = parse->settings;
+    struct task_settings *settings = parse->settings;
     for (size_t i = 0; i < settings->value_count; i++) {
         const char *text = settings->processor->conf[i]->dflt;
         int r = text ? set_declared_key(parse, i, text) : 0;
@@ -537,7 +537,7 @@ static int settings_apply_all(struct parse *parse, const struct setting *given, 
     return check_windows(parse);
 }
 
-int settings_init(struct settings *settings, const mr_processor *processor,
+int settings_init(struct task_settings *settings, const mr_processor *processor,
     const struct setting *given, size_t given_count, char *error, size_t error_size)
 {
     settings_set_defaults(settings, processor);
@@ -548,7 +548,7 @@ int settings_init(struct settings *settings, const mr_processor *processor,
     return r;
 }
 
-void settings_done(struct settings *settings)
+void settings_done(struct task_settings *settings)
 {
     for (size_t i = 0; i < settings->input_count; i++)
         mem_free(settings->inputs[i]);
@@ -562,12 +562,12 @@ void settings_done(struct settings *settings)
     mem_free(settings->windows);
     mem_free(settings->stores);
     mem_free(settings->values);
-    *settings = (struct settings){ 0 };
+    *settings = (struct task_settings){ 0 };
 }
 
 int64_t settings_memory_max(const struct setting *given, size_t given_count)
 {
-    struct settings settings = { 0 };
+    struct task_settings settings = { 0 };
     for (size_t i = 0; i < given_count; i++) {
         if (strcmp(given[i].key, "memory.max") == 0 && set_memory_max(&settings, given[i].value))
             return 0;
@@ -575,7 +575,7 @@ int64_t settings_memory_max(const struct setting *given, size_t given_count)
     return settings.memory_max;
 }
 
-const struct setting_value *settings_value(const struct settings *settings, const char *key)
+const struct setting_value *settings_value(const struct task_settings *settings, const char *key)
 {
     for (size_t i = 0; i < settings->value_count; i++) {
         if (strcmp(settings->values[i].key, key) == 0)

@@ -95,7 +95,7 @@ struct setting_value {
     int64_t number; /* value of an MR_INT, MR_BOOL, MR_DURATION (ms) or MR_SIZE (bytes) */
 };
 
-struct settings {
+struct task_settings {
     const mr_processor *processor;
     size_t input_count, output_count, store_count, window_count, value_count;
     char **inputs, **outputs; /* topics, in the order of declaration */
@@ -114,14 +114,14 @@ struct settings {
 
 /* Read the settings of `processor`, which must have passed module_check and must outlive them.
  * Returns 0, or -EINVAL with a message in `error`. Call settings_done only after success. */
-int settings_init(struct settings *settings, const mr_processor *processor,
+int settings_init(struct task_settings *settings, const mr_processor *processor,
     const struct setting *given, size_t given_count, char *error, size_t error_size) MUST_CHECK;
-void settings_done(struct settings *settings);
+void settings_done(struct task_settings *settings);
 /* Return the value of memory.max, which is needed before the declaration is known; 0 if it is
  * missing or invalid. */
 int64_t settings_memory_max(const struct setting *given, size_t given_count);
 /* Return the value of a key that the processor declares, or NULL if it declares no such key. */
-const struct setting_value *settings_value(const struct settings *settings, const char *key);
+const struct setting_value *settings_value(const struct task_settings *settings, const char *key);
 
 /* Return whether every processor has the key. */
 bool settings_is_common_key(const char *key);
@@ -133,11 +133,11 @@ int settings_split(
     const char *text, struct setting *ret, char *error, size_t error_size) MUST_CHECK;
 /* Like settings_init, for one of several processors that share the given settings. It gets those
  * that it has, and refuses those that none of them has. `all` ends with NULL. */
-int settings_init_shared(struct settings *settings, const mr_processor *processor,
+int settings_init_shared(struct task_settings *settings, const mr_processor *processor,
     const mr_processor *const *all, const struct setting *given, size_t given_count, char *error,
     size_t error_size) MUST_CHECK;
 
-static inline bool settings_output_is_internal(const struct settings *settings, size_t output)
+static inline bool settings_output_is_internal(const struct task_settings *settings, size_t output)
 {
     return settings->processor->outputs[output]->flags & MR_TOPIC_INTERNAL;
 }

@@ -57,7 +57,7 @@ int settings_split(const char *text, struct setting *ret, char *error, size_t er
     return 0;
 }
 
-int settings_init_shared(struct settings *settings, const mr_processor *processor,
+int settings_init_shared(struct task_settings *settings, const mr_processor *processor,
     const mr_processor *const *all, const struct setting *given, size_t given_count, char *error,
     size_t error_size)
 {

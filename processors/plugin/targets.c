@@ -8,7 +8,7 @@
 #include "processors/plugin/module.h"
 #include "protocol/base/mem.h"
 
-char **targets_name(const struct settings *settings, const char *processor, size_t *ret_count)
+char **targets_name(const struct task_settings *settings, const char *processor, size_t *ret_count)
 {
     char **targets = mem_zalloc(settings->output_count + settings->store_count + 1, sizeof(char *));
     size_t count = 0;
@@ -40,8 +40,8 @@ static int refuse_use(const char *topic, const char *use, char *error, size_t er
     return -EINVAL;
 }
 
-int targets_check(const struct settings *settings, char *const *targets, size_t count, char *error,
-    size_t error_size)
+int targets_check(const struct task_settings *settings, char *const *targets, size_t count,
+    char *error, size_t error_size)
 {
     for (size_t i = 0; i < count; i++) {
         if (strlen(targets[i]) > MODULE_TOPIC_NAME_MAX) {

@@ -10,10 +10,10 @@
 
 /* Return the names in the order of task.targets: outputs, changelogs, dead letters. The caller
  * frees each name and the array. */
-char **targets_name(const struct settings *settings, const char *processor, size_t *ret_count);
+char **targets_name(const struct task_settings *settings, const char *processor, size_t *ret_count);
 /* Check that the names are short enough, and that no topic is used twice, also as an input. Returns
  * 0, or -EINVAL with a message in `error`. */
-int targets_check(const struct settings *settings, char *const *targets, size_t count, char *error,
-    size_t error_size) MUST_CHECK;
+int targets_check(const struct task_settings *settings, char *const *targets, size_t count,
+    char *error, size_t error_size) MUST_CHECK;
 
 #endif

@@ -55,7 +55,7 @@ static void create_store(struct task *task, struct task_store *store)
     }
 }
 
-struct task *task_create(const struct settings *settings, int32_t index)
+struct task *task_create(const struct task_settings *settings, int32_t index)
 {
     struct task *task = mem_zalloc(1, sizeof(*task));
     task->handle.h = &task_host;

@@ -270,7 +270,7 @@ struct task_stage {
 
 struct task {
     mr_task handle; /* passed to the plugin; must be the first member */
-    const struct settings *settings;
+    const struct task_settings *settings;
     const mr_processor *processor;
     /* its number in the processor, which is also the partition of its changelogs; or TASK_GLOBAL */
     int32_t index;
@@ -393,7 +393,7 @@ struct task {
 
 /* Create a task. `settings` must outlive it. Then call task_add_input for each input partition, in
  * the order of declaration and partition. */
-struct task *task_create(const struct settings *settings, int32_t index);
+struct task *task_create(const struct task_settings *settings, int32_t index);
 /* Let the task use a zeroed stage in shared memory, which must outlive the task. Tasks that never
  * run at the same time can share a stage. */
 void task_use_stage(struct task *task, struct task_stage *stage);

@@ -99,7 +99,7 @@ static struct buffer *one_post(void)
 }
 
 /* Run a new task until it has processed a record. Returns the task. */
-static struct task *process_one_post(const struct settings *settings)
+static struct task *process_one_post(const struct task_settings *settings)
 {
     struct task_checkpoint_input begin = task_checkpoint_input_new(0);
     struct task *task = task_create(settings, 0);
@@ -121,7 +121,7 @@ static int compare_doubles(const void *a, const void *b)
 /* Kill the worker process DEATHS times, and print how long its replacement takes. */
 static void measure_restarts(struct clock *clock, const struct setting *given, size_t count)
 {
-    struct settings settings;
+    struct task_settings settings;
     char error[1024];
     double ms[DEATHS];
     const mr_processor *processor = module_processor(worker_process_module(worker), "hashtags");

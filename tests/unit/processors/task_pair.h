@@ -14,7 +14,7 @@
 enum { PAIR_PARTITIONS = 2, PAIR_RECORDS = 40 };
 
 struct pair {
-    struct settings settings;
+    struct task_settings settings;
     struct task *broker, *worker;
     struct arena texts;
     struct out message; /* the fields of the last message */

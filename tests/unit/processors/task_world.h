@@ -30,7 +30,7 @@ struct world_log {
 };
 
 struct world {
-    struct settings settings;
+    struct task_settings settings;
     struct task *task;
     struct worker_process *process; /* runs the task's jobs; NULL: they run in this process */
     struct world_log inputs[WORLD_PARTITIONS];

@@ -30,7 +30,7 @@ static const mr_processor processor = { sizeof(processor), 0, "p", "1", "", ins,
 
 TEST(settings, defaults)
 {
-    struct settings settings;
+    struct task_settings settings;
     char error[512];
     cr_assert_eq(
         settings_init(&settings, &processor, NULL, 0, error, sizeof(error)), 0, "%s", error);
@@ -75,7 +75,7 @@ TEST(settings, reads_all_keys)
         { "loud", "true" },
         { "name", "" },
     };
-    struct settings settings;
+    struct task_settings settings;
     char error[512];
     cr_assert_eq(
         settings_init(&settings, &processor, given, ARRAY_COUNT(given), error, sizeof(error)), 0,
@@ -136,7 +136,7 @@ TEST(settings, refuses_invalid_settings)
         { { "room", "4q" }, "expected a size" },
         { { "loud", "1" }, "true or false" },
     };
-    struct settings settings;
+    struct task_settings settings;
     char error[512];
     for (size_t i = 0; i < ARRAY_COUNT(wrongs); i++) {
         error[0] = '\0';
@@ -154,7 +154,7 @@ TEST(settings, requires_keys_without_a_default)
     static const struct setting given = { "who", "you" };
     mr_processor greedy = processor;
     greedy.conf = list;
-    struct settings settings;
+    struct task_settings settings;
     char error[512];
     cr_assert_eq(settings_init(&settings, &greedy, NULL, 0, error, sizeof(error)), -EINVAL);
     cr_assert(strstr(error, "needs the key 'who': text (whom to greet)"), "%s", error);

@@ -135,7 +135,7 @@ TEST(worker_protocol, refuses_a_task_that_does_not_fit)
         struct fields cut = fields_of(bytes_of(fields.data, len));
         cr_assert_eq(message_open_read(&cut, &pair.settings, &task), -EBADMSG);
     }
-    struct settings other;
+    struct task_settings other;
     char error[512];
     cr_assert_eq(settings_init(&other, &second, NULL, 0, error, sizeof(error)), 0);
     struct fields whole = fields_of(fields);
