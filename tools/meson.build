@@ -44,6 +44,7 @@ tools_text_dep = declare_dependency(link_with: tools_text_lib, dependencies: [to
 tools_client_dep = declare_dependency(
   dependencies: [tools_text_dep, processors_dep, sql_dep, edit_dep, rdkafka_dep, threads_dep])
 subdir('client')
+subdir('cluster')
 subdir('console')
 
 install_man('millrace.1', 'millrace.3')

@@ -309,13 +309,18 @@ const struct command process_commands[] = {
             "processor is deleted at the end, its outputs and dead letters are not. Without\n"
             "--until-end, the processor runs until Ctrl-C is pressed.\n"
             "\n"
-            "With -b, it runs in the process of this command, and its input and output must fit\n"
-            "into memory. The output is written in one transaction.\n"
+            "With -b, it runs in the process of this command, exactly once, and its state stays "
+            "in\n"
+            "topics of the cluster. Several such processes share the work. SIGINT and SIGTERM "
+            "stop\n"
+            "it with the exit code 0. With -b and --until-end, its input and output must fit into\n"
+            "memory, and the output is written in one transaction.\n"
             "\n"
             "Examples:\n"
             "  millrace process run ./hashtags.so --until-end\n"
             "  millrace process run ./hashtags.so --until-end -n june -c output.trending=june\n"
-            "  millrace process run ./hashtags.so --until-end -b kafka:9092\n",
+            "  millrace process run ./hashtags.so --until-end -b kafka:9092\n"
+            "  millrace process run ./hashtags.so -b kafka:9092 --state-dir /var/lib/hashtags\n",
         .shared = process_options,
         .own = process_run_options,
         .arguments_min = 1,

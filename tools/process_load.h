@@ -12,7 +12,7 @@ struct load_settings {
     /* used by `process run` only */
     bool until_end, keep_state;
     bool no_state; /* refuse the load if there is state that it would continue from */
-    const char *bootstrap, *command_config, *profile;
+    const char *bootstrap, *command_config, *profile, *state_dir, *metrics;
     struct texts properties;
 };
 

@@ -37,15 +37,18 @@ const struct option process_run_options[] = {
     { 0, "trusted", NULL,
         "run it in the broker's process: faster, but if it crashes, the broker crashes", NULL,
         OPTION_SWITCH, FIELD(trusted), 0, 0 },
-    { 'b', "bootstrap-server", "HOST:PORT",
-        "with --until-end: process the topics of this Kafka cluster; see below", NULL, OPTION_TEXT,
-        FIELD(bootstrap), 0, 0 },
+    { 'b', "bootstrap-server", "HOST:PORT", "process the topics of this Kafka cluster; see below",
+        NULL, OPTION_TEXT, FIELD(bootstrap), 0, 0 },
     { 0, "command-config", "FILE", "the same with a file as for `millrace consume`", NULL,
         OPTION_TEXT, FIELD(command_config), 0, 0 },
     { 0, "profile", "NAME", "the same with ~/.config/millrace/NAME.properties", NULL, OPTION_TEXT,
         FIELD(profile), 0, 0 },
     { 'X', "property", "KEY=VALUE", "with -b: a librdkafka property (repeatable)", NULL,
         OPTION_TEXTS, FIELD(properties), 0, 0 },
+    { 0, "state-dir", "DIR", "with -b: keep copies of the state here, for fast restarts", NULL,
+        OPTION_TEXT, FIELD(state_dir), 0, 0 },
+    { 0, "metrics", "HOST:PORT", "with -b: serve /metrics for Prometheus", NULL, OPTION_TEXT,
+        FIELD(metrics), 0, 0 },
     { 0 },
 };
 #undef FIELD
@@ -240,9 +243,8 @@ static int run_on_cluster(const struct load_settings *settings)
     const struct settings *base = &settings->process.settings;
     struct texts words = { 0 };
 
-    if (!settings->until_end || settings->keep_state) {
-        command_error(
-            base, "another cluster needs --until-end, and does not work with --keep-state");
+    if (settings->until_end && settings->keep_state) {
+        command_error(base, "on another cluster, --until-end does not work with --keep-state");
         return EXIT_USAGE;
     }
     char *timeout = mem_printf("%lld", (long long)settings->process.timeout_s);
@@ -255,6 +257,12 @@ static int run_on_cluster(const struct load_settings *settings)
     if (settings->profile)
         add_option(&words, "--profile", settings->profile);
     add_option(&words, "--timeout", timeout);
+    if (settings->until_end)
+        texts_add(&words, "--until-end");
+    if (settings->state_dir)
+        add_option(&words, "--state-dir", settings->state_dir);
+    if (settings->metrics)
+        add_option(&words, "--metrics", settings->metrics);
     if (settings->name)
         add_option(&words, "--name", settings->name);
     for (size_t i = 0; i < settings->configs.count; i++)
@@ -277,7 +285,12 @@ int process_run_run(struct settings *base)
     struct run run = { .settings = settings };
     enum run_state state = RUNS;
 
-    if (settings->bootstrap || settings->command_config || settings->profile)
+    bool on_cluster = settings->bootstrap || settings->command_config || settings->profile;
+    if ((settings->state_dir || settings->metrics) && (!on_cluster || settings->until_end)) {
+        command_error(base, "--state-dir and --metrics need -b, and do not work with --until-end");
+        return EXIT_USAGE;
+    }
+    if (on_cluster)
         return run_on_cluster(settings);
     settings->no_state = !settings->keep_state;
     interrupt_open(&run.interrupt);

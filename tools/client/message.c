@@ -67,3 +67,40 @@ struct record_view message_view(const rd_kafka_message_t *message, struct out *h
         .header_count = count,
     };
 }
+
+static rd_kafka_headers_t *make_headers(struct bytes encoded, int32_t count)
+{
+    rd_kafka_headers_t *headers = rd_kafka_headers_new((size_t)count);
+    struct record_header header;
+
+    while (record_header_next(&encoded, &header))
+        (void)rd_kafka_header_add(headers, (const char *)header.key.data, (ssize_t)header.key.len,
+            header.value.data, (ssize_t)header.value.len);
+    return headers;
+}
+
+rd_kafka_error_t *message_send(rd_kafka_t *rk, rd_kafka_topic_t *topic, int32_t partition,
+    const struct record_view *record, void *context)
+{
+    rd_kafka_headers_t *headers =
+        record->header_count ? make_headers(record->headers, record->header_count) : NULL;
+    rd_kafka_vu_t arguments[] = {
+        { .vtype = RD_KAFKA_VTYPE_RKT, .u.rkt = topic },
+        { .vtype = RD_KAFKA_VTYPE_PARTITION, .u.i32 = partition },
+        { .vtype = RD_KAFKA_VTYPE_MSGFLAGS, .u.i = RD_KAFKA_MSG_F_COPY },
+        /* librdkafka declares these pointers as void * but only copies the data. */
+        { .vtype = RD_KAFKA_VTYPE_KEY,
+            .u.mem = { (void *)(uintptr_t)record->key.data, record->key.len } },
+        { .vtype = RD_KAFKA_VTYPE_VALUE,
+            .u.mem = { (void *)(uintptr_t)record->value.data, record->value.len } },
+        { .vtype = RD_KAFKA_VTYPE_TIMESTAMP, .u.i64 = record->timestamp ? record->timestamp : 1 },
+        { .vtype = RD_KAFKA_VTYPE_OPAQUE, .u.ptr = context },
+        { .vtype = RD_KAFKA_VTYPE_HEADERS, .u.headers = headers },
+    };
+    rd_kafka_error_t *error =
+        rd_kafka_produceva(rk, arguments, ARRAY_COUNT(arguments) - (headers ? 0 : 1));
+
+    if (error && headers)
+        rd_kafka_headers_destroy(headers);
+    return error;
+}

@@ -1,9 +1,7 @@
-/* run.c - `millrace process run -b`. See run.h. */
+/* run.c - `millrace process run -b`, and its bounded runs. See run.h. */
 #include "tools/client/run.h"
 
-#include <errno.h>
 #include <inttypes.h>
-#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,28 +10,28 @@
 #include "processors/plugin/module.h"
 #include "processors/plugin/plugin.h"
 #include "protocol/base/mem.h"
-#include "storage/platform/clock.h"
+#include "tools/cluster/service.h"
 
 enum { ERROR_TEXT_SIZE = 1024, ID_SIZE = 64 };
 
-struct run_settings {
-    struct common common;
-    const char *name;
-    struct texts configs;
-};
-
-#define FIELD(member) offsetof(struct run_settings, member)
+#define FIELD(member) offsetof(struct job_options, member)
 static const struct option run_options[] = {
     { 'n', "name", "NAME", "name of the processor, for its dead letters", NULL, OPTION_TEXT,
         FIELD(name), 0, 0 },
     { 'c', "config", "KEY=VALUE", "a setting of the processor (repeatable)", NULL, OPTION_TEXTS,
         FIELD(configs), 0, 0 },
+    { 0, "until-end", NULL, "process what the input topics have now, close all windows, and end",
+        NULL, OPTION_SWITCH, FIELD(until_end), 0, 0 },
+    { 0, "state-dir", "DIR", "keep copies of the state here, for fast restarts", NULL, OPTION_TEXT,
+        FIELD(state_dir), 0, 0 },
+    { 0, "metrics", "HOST:PORT", "serve /metrics for Prometheus", NULL, OPTION_TEXT, FIELD(metrics),
+        0, 0 },
     { 0 },
 };
 #undef FIELD
 
 struct run {
-    const struct run_settings *settings;
+    const struct job_options *settings;
     struct plugin plugin;
     struct driver *driver;
     struct texts inputs, written; /* names of topics */
@@ -109,18 +107,12 @@ static void add_topic(void *context, const char *topic, bool input)
 
 static int open_driver(struct run *run)
 {
-    const struct run_settings *settings = run->settings;
-    const char *file = settings->common.settings.arguments.items[0];
-    char path[PATH_MAX], error[ERROR_TEXT_SIZE];
-    struct clock clock = clock_real();
+    const struct job_options *settings = run->settings;
+    char error[ERROR_TEXT_SIZE];
+    int code = job_load(&run->plugin, &settings->common.settings);
 
-    if (!realpath(file, path)) {
-        command_error(&settings->common.settings, "cannot load %s: %s", file, strerror(errno));
-        return EXIT_FAILED;
-    }
-    if (plugin_check(file, error, sizeof(error)) ||
-        plugin_load(&run->plugin, path, file, error, sizeof(error)))
-        return run_error(run, error);
+    if (code)
+        return code;
     const mr_module *module = run->plugin.module;
     size_t count = 0;
     while (module->processors[count])
@@ -133,7 +125,7 @@ static int open_driver(struct run *run)
         .settings = settings->configs.items,
         .setting_count = settings->configs.count,
         .commit_records = 1000,
-        .now_ms = clock_wall_ms(&clock),
+        .now_ms = job_wall_ms(),
         .record = keep_record,
         .line = print_line,
         .context = run,
@@ -252,9 +244,11 @@ static void run_done(struct run *run)
 
 static int run_run(struct settings *base)
 {
-    const struct run_settings *settings = container_of(base, struct run_settings, common.settings);
+    const struct job_options *settings = container_of(base, struct job_options, common.settings);
     struct run run = { .settings = settings };
 
+    if (!settings->until_end)
+        return service_run(settings);
     int code = open_driver(&run);
     if (!code)
         code = run_read_inputs(&settings->common, run.driver, &run.inputs);
@@ -280,6 +274,6 @@ const struct command run_command = {
     .own = run_options,
     .arguments_min = 1,
     .arguments_max = 1,
-    .settings_size = sizeof(struct run_settings),
+    .settings_size = sizeof(struct job_options),
     .run = run_run,
 };

@@ -1,7 +1,7 @@
 /*
  * run.h - `millrace process run FILE.so --until-end -b HOST:PORT`: processes the topics of any
  * Kafka cluster. The processors run in this process (processors/driver), and their input and output
- * are in memory.
+ * are in memory. Without --until-end, the command is cluster/service.h.
  */
 #ifndef CLIENT_RUN_H
 #define CLIENT_RUN_H

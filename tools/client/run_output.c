@@ -4,6 +4,7 @@
 
 #include "protocol/base/mem.h"
 #include "tools/client/interrupt.h"
+#include "tools/client/message.h"
 #include "tools/client/run.h"
 
 enum { WAIT_MS = 100 };
@@ -51,44 +52,23 @@ static int call_failed(struct session *session, rd_kafka_error_t *error)
     return code;
 }
 
-static rd_kafka_headers_t *make_headers(struct bytes encoded, int32_t count)
-{
-    rd_kafka_headers_t *headers = rd_kafka_headers_new((size_t)count);
-    struct record_header header;
-
-    while (record_header_next(&encoded, &header))
-        (void)rd_kafka_header_add(headers, (const char *)header.key.data, (ssize_t)header.key.len,
-            header.value.data, (ssize_t)header.value.len);
-    return headers;
-}
-
-/* Send one record. For librdkafka, a null key or value has a NULL pointer, and the timestamp 0 is
- * the present time. */
 static rd_kafka_error_t *send_record(
     const struct session *session, const struct run_outputs *outputs, const struct run_output *one)
 {
     static const uint8_t empty[1];
     const uint8_t *at = outputs->bytes.data ? outputs->bytes.data + one->at : empty;
-    rd_kafka_headers_t *headers =
-        one->header_count ? make_headers(bytes_of(at, one->header_size), one->header_count) : NULL;
     const uint8_t *key = at + one->header_size, *value = key + one->key_size;
-    rd_kafka_vu_t arguments[] = {
-        { .vtype = RD_KAFKA_VTYPE_TOPIC, .u.cstr = one->topic },
-        { .vtype = RD_KAFKA_VTYPE_PARTITION, .u.i32 = one->partition },
-        { .vtype = RD_KAFKA_VTYPE_MSGFLAGS, .u.i = RD_KAFKA_MSG_F_COPY },
-        /* librdkafka declares these pointers as void * but only copies the data. */
-        { .vtype = RD_KAFKA_VTYPE_KEY,
-            .u.mem = { one->no_key ? NULL : (void *)(uintptr_t)key, one->key_size } },
-        { .vtype = RD_KAFKA_VTYPE_VALUE,
-            .u.mem = { one->no_value ? NULL : (void *)(uintptr_t)value, one->value_size } },
-        { .vtype = RD_KAFKA_VTYPE_TIMESTAMP, .u.i64 = one->timestamp ? one->timestamp : 1 },
-        { .vtype = RD_KAFKA_VTYPE_HEADERS, .u.headers = headers },
-    };
-    rd_kafka_error_t *error =
-        rd_kafka_produceva(session->rk, arguments, ARRAY_COUNT(arguments) - (headers ? 0 : 1));
+    const struct record_view record = { .timestamp = one->timestamp,
+        .key = bytes_of(one->no_key ? NULL : key, one->key_size),
+        .value = bytes_of(one->no_value ? NULL : value, one->value_size),
+        .headers = bytes_of(at, one->header_size),
+        .header_count = one->header_count };
+    rd_kafka_topic_t *topic = rd_kafka_topic_new(session->rk, one->topic, NULL);
 
-    if (error && headers)
-        rd_kafka_headers_destroy(headers);
+    if (!topic)
+        return rd_kafka_error_new(rd_kafka_last_error(), "%s", one->topic);
+    rd_kafka_error_t *error = message_send(session->rk, topic, one->partition, &record, NULL);
+    rd_kafka_topic_destroy(topic);
     return error;
 }
 

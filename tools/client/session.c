@@ -79,7 +79,7 @@ static void error_happened(rd_kafka_t *rk, int error, const char *reason, void *
         session->lost_ms = session_now_ms();
     if (error == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN && session->connection_error[0])
         return;
-    if (error == RD_KAFKA_RESP_ERR__FATAL)
+    if (error == RD_KAFKA_RESP_ERR__FATAL && !session->no_fatal_message)
         (void)fprintf(stderr, "millrace %s: %s\n", session->common->settings.path, reason);
     session->authentication_failed = error == RD_KAFKA_RESP_ERR__AUTHENTICATION;
     (void)snprintf(session->connection_error, sizeof(session->connection_error), "%s", reason);

@@ -31,6 +31,7 @@ struct session {
     struct client_file file;
     int file_code;         /* the result of reading the file */
     bool no_warnings;      /* do not print the warnings about the file: another session did it */
+    bool no_fatal_message; /* do not print a fatal error of librdkafka: the owner handles it */
     const char *bootstrap; /* from -b, the file or the default */
     rd_kafka_t *rk;
     /* The last connection error of librdkafka, or empty. */

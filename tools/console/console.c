@@ -5,9 +5,9 @@
  * then, so the process ends without waiting for them.
  */
 #include "tools/console/console.h"
+#include "tools/console/listen.h"
 
 #include <errno.h>
-#include <netdb.h>
 #include <netinet/tcp.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -22,9 +22,6 @@
 
 enum {
     CONNECTIONS_MAX = 64,
-    BACKLOG = 64,
-    HOST_SIZE = 256,
-    PORT_SIZE = 8,
     RETRY_MS = 100, /* wait after an error such as too many open files */
 };
 
@@ -53,7 +50,7 @@ struct server {
     struct console console;
     struct interrupt interrupt;
     int fd;
-    char host[HOST_SIZE]; /* the host of --listen */
+    struct listening listening;
     atomic_int connections;
 };
 
@@ -106,73 +103,17 @@ static void accept_connection(struct server *server)
 
 /* ---- start ---------------------------------------------------------------------------------- */
 
-/* Split --listen into host and port. */
-static bool read_address(struct server *server, char *port)
-{
-    const char *text = server->settings->listen, *colon = strrchr(text, ':');
-    size_t len = colon ? (size_t)(colon - text) : 0;
-    bool bracket = len > 2 && text[0] == '[' && text[len - 1] == ']';
-    int64_t number;
-
-    if (bracket)
-        text++, len -= 2;
-    if (len == 0 || len >= sizeof(server->host) || (!bracket && memchr(text, ':', len)) ||
-        url_integer(colon + 1, 0, UINT16_MAX, &number))
-        return false;
-    memcpy(server->host, text, len);
-    server->host[len] = '\0';
-    (void)snprintf(port, PORT_SIZE, "%d", (int)number);
-    return true;
-}
-
-/* Open a socket for one address. Returns 0 or -errno. */
-static int listen_at(struct server *server, const struct addrinfo *address)
-{
-    int fd = socket(address->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0), on = 1;
-
-    if (fd < 0)
-        return -errno;
-    (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
-    if (bind(fd, address->ai_addr, address->ai_addrlen) < 0 || listen(fd, BACKLOG) < 0) {
-        int error = -errno;
-        (void)close(fd);
-        return error;
-    }
-    server->fd = fd;
-    return 0;
-}
-
 static int open_listener(struct server *server)
 {
     const struct console_settings *settings = server->settings;
-    const struct settings *base = &settings->common.settings;
-    struct addrinfo hints = { .ai_socktype = SOCK_STREAM, .ai_flags = AI_PASSIVE }, *list;
-    struct sockaddr_storage own;
-    socklen_t size = sizeof(own);
-    char port[PORT_SIZE];
-    int error = -EADDRNOTAVAIL;
+    struct listening *listening = &server->listening;
+    int code = listen_open(&settings->common.settings, "--listen", settings->listen, listening);
 
-    if (!read_address(server, port)) {
-        command_error(
-            base, "--listen needs HOST:PORT, such as 127.0.0.1:8080, not '%s'", settings->listen);
-        return EXIT_USAGE;
-    }
-    int found = getaddrinfo(server->host, port, &hints, &list);
-    if (found) {
-        command_error(base, "--listen %s: %s", settings->listen, gai_strerror(found));
-        return EXIT_FAILED;
-    }
-    for (const struct addrinfo *one = list; one && error; one = one->ai_next)
-        error = listen_at(server, one);
-    freeaddrinfo(list);
-    if (!error) {
-        CHECK(getsockname(server->fd, (struct sockaddr *)&own, &size) == 0);
-        guard_set(&server->console.guard, server->host, &own);
-        return EXIT_DONE;
-    }
-    command_error(base, "cannot listen on %s: %s%s", settings->listen, strerror(-error),
-        error == -EADDRINUSE ? "; --listen 127.0.0.1:0 takes a free port" : "");
-    return EXIT_FAILED;
+    if (code)
+        return code;
+    server->fd = listening->fd;
+    guard_set(&server->console.guard, listening->host, &listening->address);
+    return EXIT_DONE;
 }
 
 static void print_start(const struct server *server)

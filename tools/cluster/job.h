@@ -1,0 +1,96 @@
+/*
+ * job.h - the processors of one file, as they run on a Kafka cluster: their names, settings and
+ * topics.
+ *
+ * The main thread owns the job. The threads of tasks only read it, and the layout of a processor
+ * changes only while none of its tasks runs in this process.
+ */
+#ifndef CLUSTER_JOB_H
+#define CLUSTER_JOB_H
+
+#include "processors/plugin/plugin.h"
+#include "processors/task/task.h"
+#include "storage/platform/platform.h"
+#include "tools/client/session.h"
+
+enum { JOB_ERROR_SIZE = 1024, JOB_TASKS_MAX = 1024 };
+
+struct job_options {
+    struct common common;
+    const char *name, *state_dir, *metrics;
+    struct texts configs;
+    bool until_end;
+};
+
+/* The numbers of partitions of a processor's topics. */
+struct layout {
+    int32_t tasks;
+    int32_t *inputs;             /* in the order of settings.inputs */
+    struct task_target *targets; /* in the order of task.targets */
+};
+
+struct job_processor {
+    struct job *job;
+    char *name; /* also of its consumer group */
+    struct task_settings settings;
+    enum codec compression; /* librdkafka compresses; `settings` has CODEC_NONE */
+    char **targets;
+    size_t target_count;
+    char *checkpoints; /* the topic of saved_task.h */
+    struct layout layout;
+};
+
+struct job {
+    const struct job_options *options;
+    struct plugin plugin;
+    struct job_processor *processors;
+    size_t processor_count;
+};
+
+/* Load the file that is the argument of a command. Returns an exit code. */
+int job_load(struct plugin *plugin, const struct settings *command) MUST_CHECK;
+/* Load the file, and read the settings. Returns an exit code. Call job_done in any case. */
+int job_open(struct job *job, const struct job_options *options) MUST_CHECK;
+void job_done(struct job *job);
+
+/* Write a line to stderr. Any thread can call it. */
+void job_log(enum log_level level, const char *format, ...) PRINTF_LIKE(2, 3);
+/* Return the monotonic time, and the wall-clock time. */
+int64_t job_now_ns(void);
+int64_t job_wall_ms(void);
+
+/* ---- clients.c: the clients of librdkafka ---------------------------------------------------- */
+
+/* A list of these ends with a NULL key. */
+struct client_setting {
+    const char *key, *value;
+    bool preset; /* the user can set another value */
+};
+/* Refuse properties of -X that would break the guarantees. Returns an exit code. */
+int clients_check(const struct common *common) MUST_CHECK;
+/* Open a session with these settings. `conf` comes from session_conf. Returns an exit code. */
+int client_open(struct session *session, rd_kafka_type_t type, rd_kafka_conf_t *conf,
+    const struct client_setting *settings) MUST_CHECK;
+/* Return whether an error comes again until the user changes rights, settings or the processor. */
+bool client_error_is_permanent(rd_kafka_resp_err_t error);
+/* Ask for the number of partitions of a topic. */
+rd_kafka_resp_err_t client_partitions(
+    rd_kafka_t *rk, const char *topic, int timeout_ms, int32_t *ret) MUST_CHECK;
+/* Delete the records before the offsets of the list. */
+rd_kafka_resp_err_t client_trim(
+    rd_kafka_t *rk, const rd_kafka_topic_partition_list_t *before) MUST_CHECK;
+
+/* ---- layout.c -------------------------------------------------------------------------------- */
+
+/* Create the topics that are missing, and set the layout of each processor. Returns an exit
+ * code. */
+int layout_create(struct job *job, struct session *session) MUST_CHECK;
+/* Ask for the present layout of a processor that has one. Returns 0, or -EAGAIN if the cluster does
+ * not answer. Returns -ENOENT (a topic is missing) and -EINVAL (the state does not fit the
+ * partitions) with a message in `error`. Call layout_done only after success. */
+int layout_read(const struct job_processor *processor, rd_kafka_t *rk, struct layout *ret,
+    char error[JOB_ERROR_SIZE]) MUST_CHECK;
+bool layout_equal(const struct job_processor *processor, const struct layout *other);
+void layout_done(struct layout *layout);
+
+#endif

@@ -1,0 +1,260 @@
+/* Creates the task of an attempt from the last commit, and saves its progress. See worker.h. */
+#include <errno.h>
+#include <sys/random.h>
+
+#include "protocol/base/mem.h"
+#include "tools/cluster/worker.h"
+
+enum { SEARCH_OFFSETS = 16, SEARCH_GROWTH = 16 };
+
+/* ---- the saved task -------------------------------------------------------------------------- */
+
+/* Keep the value of the last record of a chunk that is a saved task. */
+static int keep_last(void *context, struct buffer *chunk, int64_t end)
+{
+    struct out *value = context;
+    struct bytes batches = buffer_bytes(chunk);
+    for (struct batch_view batch; batch_next(&batches, &batch) == BATCH_OK;) {
+        struct record_reader reader;
+        record_reader_init(&reader, &batch, batch.records);
+        for (struct record_view record; record_next(&reader, &record);) {
+            if (!bytes_equal_text(record.key, SAVED_TASK_KEY))
+                continue;
+            value->len = 0;
+            out_bytes(value, record.value.data, record.value.len);
+        }
+    }
+    buffer_unref(chunk);
+    return 0;
+}
+
+/* Find the newest saved task. Markers and aborted records can follow it, so the search begins at
+ * ever earlier offsets. `value` stays empty if there is none. */
+static int read_saved(struct attempt *attempt, struct out *value)
+{
+    struct feed feed = { attempt->processor->checkpoints, attempt->worker->index };
+    int64_t low, high;
+    int r = attempt_range(attempt, feed.topic, feed.partition, &low, &high);
+    for (int64_t from = high, count = SEARCH_OFFSETS; r == 0 && !value->len && from > low;) {
+        feed.next_offset = from = high - low > count ? high - count : low;
+        feed.end_offset = high;
+        r = restore_read(attempt, &feed, keep_last, value);
+        count = count < INT64_MAX / SEARCH_GROWTH ? count * SEARCH_GROWTH : INT64_MAX;
+    }
+    return r;
+}
+
+static struct task_checkpoint_input *find_saved(
+    const struct saved_task *saved, const struct feed *feed)
+{
+    for (size_t i = 0; i < saved->checkpoint.input_count; i++) {
+        if (saved->checkpoint.inputs[i].partition == feed->partition &&
+            bytes_equal_text(saved->inputs[i], feed->topic))
+            return &saved->checkpoint.inputs[i];
+    }
+    return NULL;
+}
+
+void positions_save(
+    struct attempt *attempt, struct out *to, rd_kafka_topic_partition_list_t *offsets)
+{
+    const struct task *task = attempt->own.task;
+    struct saved_task saved = { 0 };
+    struct out writers = { 0 };
+    CHECK(task_checkpoint_read(
+              bytes_of(attempt->checkpoint.data, attempt->checkpoint.len), &saved.checkpoint) == 0);
+    saved.inputs = mem_zalloc(task->input_count, sizeof(*saved.inputs));
+    saved.changelogs = mem_zalloc(saved.checkpoint.store_count, sizeof(*saved.changelogs));
+    for (size_t i = 0; i < task->input_count; i++) {
+        const struct feed *feed = &attempt->own.feeds[i];
+        int64_t position = saved.checkpoint.inputs[i].position;
+        rd_kafka_topic_partition_t *offset =
+            rd_kafka_topic_partition_list_add(offsets, feed->topic, feed->partition);
+        offset->offset = position;
+        offset->metadata_size = strlen(SAVED_TASK_METADATA);
+        offset->metadata = rd_kafka_mem_malloc(NULL, offset->metadata_size);
+        memcpy(offset->metadata, SAVED_TASK_METADATA, offset->metadata_size);
+        saved.inputs[i] = bytes_text(feed->topic);
+        if (feed->writers) {
+            writers_pass(feed->writers, position);
+            writers_save(feed->writers, &writers);
+        }
+    }
+    for (size_t i = 0; i < saved.checkpoint.store_count; i++)
+        saved.changelogs[i] =
+            bytes_text(attempt->processor->targets[task_target_changelog(task, i)]);
+    saved.writers = bytes_of(writers.data, writers.len);
+    saved_task_write(&saved, to);
+    saved_task_done(&saved);
+    out_done(&writers);
+}
+
+/* ---- inputs ---------------------------------------------------------------------------------- */
+
+/* Add a partition to the inputs of a task. */
+static int add_input(struct attempt *attempt, struct fed_task *fed, const struct saved_task *saved,
+    uint16_t input, int32_t partition)
+{
+    const struct task_settings *settings = &attempt->processor->settings;
+    struct feed feed = { settings->inputs[input], partition };
+    int64_t low;
+    int r = attempt_range(attempt, feed.topic, partition, &low, &feed.end_offset);
+    if (r)
+        return r;
+    bool latest = settings->start_latest && !saved->checkpoint.input_count &&
+                  settings->processor->inputs[input]->role == MR_IN_STREAM &&
+                  !settings->internal[input];
+    const struct task_checkpoint_input *found = find_saved(saved, &feed);
+    struct task_checkpoint_input start =
+        found ? *found : task_checkpoint_input_new(latest ? feed.end_offset : low);
+    start.first_end = found ? found->first_end : feed.end_offset;
+    start.stop_at = INT64_MAX;
+    feed.next_offset = low; /* until set_position has checked the position */
+    feed.writers = settings->internal[input] ? mem_zalloc(1, sizeof(*feed.writers)) : NULL;
+    fed->feeds = mem_realloc(fed->feeds, (fed->task->input_count + 1) * sizeof(*fed->feeds));
+    fed->feeds[fed->task->input_count] = feed;
+    (void)task_add_input(fed->task, input, partition, (struct uuid){ { 0 } }, &start);
+    return 0;
+}
+
+static int add_inputs(struct attempt *attempt, const struct saved_task *saved)
+{
+    const struct task_settings *settings = &attempt->processor->settings;
+    const struct layout *layout = &attempt->processor->layout;
+    int r = 0;
+    for (uint16_t i = 0; r == 0 && i < settings->input_count; i++) {
+        bool global = settings->processor->inputs[i]->role == MR_IN_GLOBAL;
+        if (global && !attempt->globals.task)
+            attempt->own.task->global = attempt->globals.task = task_create(settings, TASK_GLOBAL);
+        for (int32_t p = global ? 0 : attempt->worker->index; r == 0 && p < layout->inputs[i];
+             p += global ? 1 : layout->tasks)
+            r = add_input(attempt, global ? &attempt->globals : &attempt->own, saved, i, p);
+    }
+    return r;
+}
+
+/* Ask for the offsets that the group has committed for the inputs. */
+static int read_offsets(struct attempt *attempt, rd_kafka_topic_partition_list_t *offsets)
+{
+    for (size_t i = 0; i < attempt->own.task->input_count; i++)
+        (void)rd_kafka_topic_partition_list_add(
+            offsets, attempt->own.feeds[i].topic, attempt->own.feeds[i].partition);
+    while (offsets->cnt && !attempt_must_stop(attempt)) {
+        rd_kafka_resp_err_t error =
+            rd_kafka_committed(attempt->consumer.rk, offsets, WORKER_CALL_MS);
+        for (int i = 0; !error && i < offsets->cnt; i++)
+            error = offsets->elems[i].err;
+        if (!error)
+            return 0;
+        if (client_error_is_permanent(error))
+            return attempt_error(attempt, "reading the offsets of the group", error);
+        (void)rd_kafka_poll(attempt->consumer.rk, WORKER_POLL_MS);
+    }
+    return offsets->cnt ? -ECANCELED : 0;
+}
+
+/* Let an input begin at a position, or at the nearest one that the partition has. */
+static void set_position(struct attempt *attempt, size_t index, int64_t position)
+{
+    struct feed *feed = &attempt->own.feeds[index];
+    if (position < feed->next_offset)
+        job_log(LOG_WARNING, "%s: %s-%d was deleted up to offset %lld, but processed up to %lld",
+            attempt->processor->name, feed->topic, feed->partition, (long long)feed->next_offset,
+            (long long)position);
+    else if (position > feed->end_offset)
+        job_log(LOG_WARNING, "%s: %s-%d ends at offset %lld, before the position %lld",
+            attempt->processor->name, feed->topic, feed->partition, (long long)feed->end_offset,
+            (long long)position);
+    position = position > feed->next_offset ? position : feed->next_offset;
+    feed->next_offset = position < feed->end_offset ? position : feed->end_offset;
+    input_reader_init(&attempt->own.task->inputs[index].reader, feed->next_offset);
+}
+
+/* Set the positions. An offset that a tool has set for the group replaces the saved one. */
+static int set_positions(struct attempt *attempt, bool is_saved, bool *ret_moved)
+{
+    rd_kafka_topic_partition_list_t *offsets = rd_kafka_topic_partition_list_new(0);
+    int r = read_offsets(attempt, offsets);
+    for (size_t i = 0; r == 0 && i < attempt->own.task->input_count; i++) {
+        const struct feed *feed = &attempt->own.feeds[i];
+        const rd_kafka_topic_partition_t *offset =
+            rd_kafka_topic_partition_list_find(offsets, feed->topic, feed->partition);
+        bool own = bytes_equal_text(
+            bytes_of(offset->metadata, offset->metadata_size), SAVED_TASK_METADATA);
+        bool moved = offset->offset >= 0 && !own;
+        if (own && !is_saved)
+            r = attempt_fail(attempt, -EIO,
+                "%s has lost its progress; to start without state, delete the group %s, too",
+                attempt->processor->checkpoints, attempt->processor->name);
+        if (moved)
+            job_log(LOG_INFO, "%s: the offset of %s-%d was set to %lld", attempt->processor->name,
+                feed->topic, feed->partition, (long long)offset->offset);
+        set_position(
+            attempt, i, moved ? offset->offset : attempt->own.task->inputs[i].reader.position);
+        *ret_moved |= moved;
+    }
+    rd_kafka_topic_partition_list_destroy(offsets);
+    return r;
+}
+
+/* ---- the task -------------------------------------------------------------------------------- */
+
+/* Continue with the state and the times of the writers that were saved. */
+static int apply_saved(struct attempt *attempt, struct saved_task *saved)
+{
+    struct task *task = attempt->own.task;
+    saved->checkpoint.finished = false; /* it may come from a bounded run */
+    saved->checkpoint.finish_at = TASK_NO_TIME;
+    if (task_apply_checkpoint(task, &saved->checkpoint))
+        return attempt_fail(attempt, -EIO, "%s (on a cluster: delete the topic %s and the group)",
+            task->reason, attempt->processor->checkpoints);
+    for (size_t i = 0; i < task->settings->store_count; i++) {
+        struct task_store *store = &task->stores[i];
+        store->log_start = -1; /* see restore_stores */
+        for (size_t j = 0; j < saved->checkpoint.store_count; j++) {
+            if (bytes_equal_text(saved->checkpoint.stores[j].name, store->spec->decl->name)) {
+                store->changelog = saved->checkpoint.stores[j].changelog;
+                store->log_start = saved->checkpoint.stores[j].log_start;
+            }
+        }
+        if (uuid_zero(store->changelog))
+            CHECK(getrandom(store->changelog.b, sizeof(store->changelog.b), 0) > 0);
+    }
+    activity_init(&attempt->activity, task);
+    bool same_inputs = saved->checkpoint.input_count == task->input_count;
+    for (size_t i = 0; i < task->input_count; i++) {
+        struct writers *writers = attempt->activity.inputs[i].writers =
+            attempt->own.feeds[i].writers;
+        if (writers && same_inputs)
+            same_inputs = writers_restore(writers, &saved->writers);
+    }
+    return 0;
+}
+
+int positions_load(struct attempt *attempt)
+{
+    const struct job_processor *processor = attempt->processor;
+    struct saved_task saved = { .checkpoint = task_checkpoint_new() };
+    struct out value = { 0 };
+    struct task *task = attempt->own.task =
+        task_create(&processor->settings, attempt->worker->index);
+    task_use_stage(task, &attempt->worker->stage);
+    memcpy(task->targets, processor->layout.targets, task->target_count * sizeof(*task->targets));
+    int r = read_saved(attempt, &value);
+    int damage = r == 0 && value.len ? saved_task_read(bytes_of(value.data, value.len), &saved) : 0;
+    if (damage)
+        r = attempt_fail(attempt, -EIO, "can't read its progress in %s: %s", processor->checkpoints,
+            damage == -EPROTO ? "it was written by a newer version" : "it is damaged");
+    bool moved = !value.len;
+    if (r == 0)
+        r = add_inputs(attempt, &saved);
+    if (r == 0)
+        r = set_positions(attempt, value.len > 0, &moved);
+    if (r == 0)
+        r = apply_saved(attempt, &saved);
+    if (r == 0 && moved) /* commit the positions even if no record comes */
+        r = transaction_begin(attempt);
+    saved_task_done(&saved);
+    out_done(&value);
+    return r;
+}

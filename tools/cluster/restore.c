@@ -1,0 +1,125 @@
+/* Restores the stores of a task: first from their snapshots, then from the cluster. See worker.h. */
+#include <errno.h>
+
+#include "protocol/base/mem.h"
+#include "tools/cluster/worker.h"
+
+int restore_read(struct attempt *attempt, struct feed *feed,
+    int (*each)(void *context, struct buffer *chunk, int64_t end), void *context)
+{
+    int64_t end_offset = feed->end_offset;
+    int r = feed->next_offset < end_offset ? attempt_start_feed(attempt, feed) : 0;
+    while (r == 0 && feed->next_offset < end_offset) {
+        struct buffer *chunk;
+        int64_t end;
+        r = attempt_must_stop(attempt) ? -ECANCELED : attempt_read(attempt, feed, &chunk, &end);
+        if (r == 0 && chunk)
+            r = each(context, chunk, end);
+        else if (r == 0 && feed->next_offset < end_offset)
+            attempt_wait(attempt, INT64_MAX);
+        (void)rd_kafka_poll(attempt->consumer.rk, 0);
+    }
+    feed_stop(feed);
+    return r;
+}
+
+struct restoring {
+    struct attempt *attempt;
+    size_t store;
+    uint64_t local_bytes, cluster_bytes;
+    int status;
+};
+
+static int restore_chunk(struct restoring *restoring, struct buffer *chunk, int64_t end)
+{
+    struct task *task = restoring->attempt->own.task;
+    input_reader_add_chunk(&task->stores[restoring->store].changelog_reader, chunk, end,
+        (struct aborted_batches){ 0 });
+    return attempt_run_task(restoring->attempt, task, TASK_RESTORE);
+}
+
+static void restore_local(void *context, struct bytes batches, int64_t end)
+{
+    struct restoring *restoring = context;
+    restoring->local_bytes += batches.len;
+    if (restoring->status == 0)
+        restoring->status =
+            restore_chunk(restoring, feed_chunk(&restoring->attempt->feeds, batches), end);
+}
+
+static int restore_fetched(void *context, struct buffer *chunk, int64_t end)
+{
+    struct restoring *restoring = context;
+    restoring->cluster_bytes += chunk->len;
+    snapshot_append(
+        &restoring->attempt->changelogs[restoring->store].snapshot, buffer_bytes(chunk), end);
+    return restore_chunk(restoring, chunk, end);
+}
+
+/* Restore what the snapshot has. Returns the offset of the rest. */
+static int64_t open_snapshot(struct restoring *restoring, const struct feed *feed)
+{
+    struct attempt *attempt = restoring->attempt;
+    const struct task_store *store = &attempt->own.task->stores[restoring->store];
+    const struct snapshot_range range = { store->changelog, store->log_start, feed->end_offset };
+    const char *state_dir = attempt->processor->job->options->state_dir;
+    if (!state_dir || store->spec->global)
+        return range.start;
+    char *directory = mem_printf("%s/%s-%d", state_dir, feed->topic, feed->partition);
+    int64_t offset = snapshot_open(&attempt->changelogs[restoring->store].snapshot, directory,
+        &range, restore_local, restoring);
+    mem_free(directory);
+    return offset;
+}
+
+/* Restore a store. If the saved task lacks it (log_start is -1), it starts empty, at the end of its
+ * changelog. */
+static int restore_store(struct restoring *restoring)
+{
+    struct attempt *attempt = restoring->attempt;
+    struct task *task = attempt->own.task;
+    struct task_store *store = &task->stores[restoring->store];
+    struct attempt_changelog *changelog = &attempt->changelogs[restoring->store];
+    struct feed feed = { attempt->processor->targets[task_target_changelog(task, restoring->store)],
+        task->index };
+    int r =
+        attempt_range(attempt, feed.topic, feed.partition, &changelog->trimmed, &feed.end_offset);
+    if (r)
+        return r;
+    if (store->log_start < 0)
+        store->log_begin = store->log_start = store->changelog_reader.position = feed.end_offset;
+    if (store->log_start < changelog->trimmed || store->log_start > feed.end_offset)
+        return attempt_fail(attempt, -EIO,
+            "its state begins at offset %lld of %s-%d, which has the offsets %lld to %lld; records "
+            "of this topic must not be deleted",
+            (long long)store->log_start, feed.topic, feed.partition, (long long)changelog->trimmed,
+            (long long)feed.end_offset);
+    store->log_next = feed.end_offset;
+    changelog->first = -1;
+    feed.next_offset = open_snapshot(restoring, &feed);
+    return restoring->status ? restoring->status
+                             : restore_read(attempt, &feed, restore_fetched, restoring);
+}
+
+int restore_stores(struct attempt *attempt)
+{
+    struct worker *worker = attempt->worker;
+    struct restoring restoring = { attempt };
+    int r = 0;
+    for (; r == 0 && restoring.store < attempt->processor->settings.store_count; restoring.store++)
+        r = restore_store(&restoring);
+    if (r)
+        return r;
+    task_encode_checkpoint(attempt->own.task, &attempt->checkpoint);
+    (void)pthread_mutex_lock(&worker->lock);
+    worker->figures.counters = attempt->own.task->counters;
+    worker->figures.restored_local_bytes += restoring.local_bytes;
+    worker->figures.restored_cluster_bytes += restoring.cluster_bytes;
+    (void)pthread_mutex_unlock(&worker->lock);
+    if (restoring.local_bytes || restoring.cluster_bytes)
+        job_log(LOG_INFO,
+            "%s: task %d has restored %llu bytes from the disk, %llu from the cluster",
+            attempt->processor->name, worker->index, (unsigned long long)restoring.local_bytes,
+            (unsigned long long)restoring.cluster_bytes);
+    return 0;
+}

@@ -1,0 +1,171 @@
+/*
+ * worker.h - runs one task of a processor on a Kafka cluster, on a thread of its own.
+ *
+ *     feeds ─▶ task ─▶ outputs, changelogs, saved task, offsets of the group: one transaction
+ *
+ * Each task has a transactional id, NAME-N. An *attempt* takes over this id first, which ends the
+ * transaction of any earlier owner and fences it. Only then it reads the saved task and the state.
+ * So the results are exact even if two processes both believe that they own the task; the consumer
+ * group (member.h) only distributes the work.
+ *
+ * A transaction has the write batches of several steps. If it fails, the memory of the task is ahead
+ * of the cluster. So the attempt ends, and the next one starts from the last commit.
+ *
+ * The functions return 0, or
+ *     -EAGAIN     the attempt has failed, and another one can succeed; `reason` says why
+ *     -ECANCELED  the worker must stop
+ *     -EIO        the task has failed for good; `reason` says why
+ */
+#ifndef CLUSTER_WORKER_H
+#define CLUSTER_WORKER_H
+
+#include <pthread.h>
+
+#include "processors/activity.h"
+#include "processors/saved_task.h"
+#include "tools/cluster/feed.h"
+#include "tools/cluster/job.h"
+#include "tools/cluster/snapshot.h"
+
+enum {
+    WORKER_CALL_MS = 1000, /* how long a call of librdkafka blocks before it is repeated */
+    WORKER_STOP_MS = 5000, /* how long a worker that must stop tries to commit */
+    WORKER_POLL_MS = 100,
+    /* What librdkafka fetches ahead for each partition. */
+    WORKER_QUEUE_RECORDS = 100000,
+    WORKER_QUEUES_BYTES = 64 << 20, /* for all of them */
+    WORKER_QUEUE_BYTES_MIN = 2 << 20,
+    WORKER_QUEUE_BYTES_MAX = 16 << 20,
+};
+
+enum worker_state { WORKER_RESTORING, WORKER_RUNNING, WORKER_RESTARTING, WORKER_FAILED };
+
+/* What other threads can see of a worker. */
+struct worker_figures {
+    enum worker_state state;
+    int64_t lag; /* offsets after the committed positions */
+    struct task_counters counters;
+    uint64_t commits, restarts;
+    uint64_t restored_local_bytes, restored_cluster_bytes;
+};
+
+struct worker {
+    const struct job_processor *processor;
+    int32_t index;
+    pthread_t thread;
+    int wake_fd;
+    atomic_int_fast64_t stop_ns; /* when it was asked to stop; 0: it was not */
+    struct task_stage stage;
+    pthread_mutex_t lock;
+    struct worker_figures figures; /* protected by `lock` */
+    char reason[JOB_ERROR_SIZE];   /* other threads read it only in WORKER_FAILED */
+    /* for the main thread: see worker_hangs */
+    uint64_t seen_progress;
+    int64_t unchanged_ms;
+};
+
+/* Start a worker. Returns NULL if there is no thread or descriptor for it. */
+struct worker *worker_start(const struct job_processor *processor, int32_t index);
+/* Let a worker commit what it has done, and end. */
+void worker_ask_to_stop(struct worker *worker);
+/* Wait for the end of a worker that was asked to stop. Returns true if it has ended; then it is
+ * freed. */
+bool worker_join(struct worker *worker, int timeout_ms) MUST_CHECK;
+struct worker_figures worker_figures(struct worker *worker);
+/* Return the name of a callback that has made no progress for record.timeout.ms, or NULL. Call it
+ * regularly, with the time since the last call. */
+const char *worker_hangs(struct worker *worker, int64_t passed_ms);
+
+/* ---- shared by the files of a worker --------------------------------------------------------- */
+
+/* A task, and a feed for each of its inputs. */
+struct fed_task {
+    struct task *task;
+    struct feed *feeds;
+    bool step_needed;
+};
+
+struct attempt_changelog {
+    struct snapshot snapshot;
+    struct out batches; /* of the open transaction, for the snapshot */
+    int64_t sent;       /* records of the open transaction */
+    int64_t first, end; /* their offsets, from the delivery reports; first -1: there is none yet */
+    int64_t trimmed;    /* the cluster has no records before this offset */
+};
+
+struct attempt {
+    struct worker *worker;
+    const struct job_processor *processor;
+    struct session consumer, producer;
+    struct feeds feeds;
+    size_t queue_bytes;
+    struct fed_task own, globals; /* globals.task NULL: there are no global tables */
+    struct activity activity;
+    struct attempt_changelog *changelogs; /* in the order of the stores */
+    rd_kafka_topic_t **targets;           /* then the topic of the saved task */
+    struct out checkpoint;                /* of the last write batch */
+    bool in_transaction;
+    int64_t began_ns, committed_ns, trimmed_ns;
+    rd_kafka_resp_err_t delivery_error; /* the first one that is permanent */
+    const char *delivery_topic;
+    struct writer_statement stated; /* task_count 0: there was none */
+    int64_t retry_ms, not_before_ns;
+    bool unreachable; /* the cluster has not answered the last question */
+};
+
+/* attempt.c: set the reason, and return `status`. */
+int attempt_fail(struct attempt *attempt, int status, const char *format, ...) PRINTF_LIKE(3, 4);
+/* Set the reason "WHAT: ERROR". Returns -EIO if the error is permanent, otherwise -EAGAIN. */
+int attempt_error(struct attempt *attempt, const char *what, rd_kafka_resp_err_t error);
+static inline bool attempt_must_stop(const struct attempt *attempt)
+{
+    return atomic_load(&attempt->worker->stop_ns) != 0;
+}
+/* Wait until records arrive, until the worker must stop, or until a time; at most WORKER_POLL_MS. */
+void attempt_wait(struct attempt *attempt, int64_t until_ns);
+/* Ask for the offsets of the first record, and after the last committed one. */
+int attempt_range(struct attempt *attempt, const char *topic, int32_t partition, int64_t *ret_low,
+    int64_t *ret_high) MUST_CHECK;
+/* Start a feed, and read from it: see feed.h. */
+int attempt_start_feed(struct attempt *attempt, struct feed *feed) MUST_CHECK;
+int attempt_read(
+    struct attempt *attempt, struct feed *feed, struct buffer **ret, int64_t *ret_end) MUST_CHECK;
+/* Run a job of a task, and log its lines. A TASK_RETRY is no failure. */
+int attempt_run_task(struct attempt *attempt, struct task *task, enum task_job job) MUST_CHECK;
+/* Connect, fence the last owner, and restore the task. Call attempt_close in any case. */
+int attempt_open(struct attempt *attempt, struct worker *worker) MUST_CHECK;
+void attempt_close(struct attempt *attempt);
+
+/* positions.c: create the tasks, at the positions of the last commit. */
+int positions_load(struct attempt *attempt) MUST_CHECK;
+/* Append the saved task of the last write batch to `to`, and its positions to `offsets`. */
+void positions_save(
+    struct attempt *attempt, struct out *to, rd_kafka_topic_partition_list_t *offsets);
+
+/* restore.c: read a partition from feed->next_offset to feed->end_offset. `each` takes the chunks. */
+int restore_read(struct attempt *attempt, struct feed *feed,
+    int (*each)(void *context, struct buffer *chunk, int64_t end), void *context) MUST_CHECK;
+/* Restore all stores, from their snapshots and their changelogs. */
+int restore_stores(struct attempt *attempt) MUST_CHECK;
+
+/* steps.c: process records until the attempt fails or must stop. */
+int steps_run(struct attempt *attempt) MUST_CHECK;
+
+/* transaction.c: open the producer, and take over the transactional id. */
+int transaction_connect(struct attempt *attempt) MUST_CHECK;
+void transaction_disconnect(struct attempt *attempt);
+/* Begin a transaction, unless one is open. The next two functions do so, too. */
+int transaction_begin(struct attempt *attempt) MUST_CHECK;
+/* Send the sealed write batch of the task. */
+int transaction_add_write_batch(struct attempt *attempt) MUST_CHECK;
+/* Send a statement to all partitions of the internal outputs. */
+int transaction_add_statement(
+    struct attempt *attempt, const struct writer_statement *statement) MUST_CHECK;
+int transaction_commit(struct attempt *attempt) MUST_CHECK;
+
+/* changelogs.c: keep a batch of the open transaction for the snapshot of a store. */
+void changelogs_add(struct attempt *attempt, size_t store, struct bytes batch, int32_t count);
+/* After a commit: extend the snapshots, and delete what no restore needs any more. */
+void changelogs_committed(struct attempt *attempt);
+
+#endif
