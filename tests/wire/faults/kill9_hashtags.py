@@ -22,19 +22,19 @@ PLUGIN = harness.BUILD / "processors" / "hashtags.so"
 MAKE_POSTS = harness.ROOT / "tools" / "sample" / "make_posts.py"
 
 
-def make_posts(path):
-    """POSTS posts over a stretch of event time, in its order."""
-    made = harness.run([sys.executable, MAKE_POSTS, "--posts", str(min(POSTS, 20000)), "--seconds", "600"],
+def make_posts(path, count=POSTS):
+    """`count` posts over a stretch of event time, in its order."""
+    made = harness.run([sys.executable, MAKE_POSTS, "--posts", str(min(count, 20000)), "--seconds", "600"],
                        timeout_s=300).stdout.splitlines()
     lines = [json.loads(line) for line in made]
     span = max(line["timestamp"] for line in lines) - lines[0]["timestamp"] + 1
     with open(path, "w") as out:
         written = 0
         turn = 0
-        while written < POSTS:
-            for line in lines[:POSTS - written]:
+        while written < count:
+            for line in lines[:count - written]:
                 out.write(json.dumps({**line, "timestamp": line["timestamp"] + turn * span}) + "\n")
-            written += len(lines[:POSTS - written])
+            written += len(lines[:count - written])
             turn += 1
 
 

@@ -25,46 +25,63 @@ DONE_S = 60 + RECORDS // 2000
 PARTITIONS = 3
 MODULES = ("join", "sessions", "wordcount")
 INPUTS = {"orders": 3000, "payments": 3000, "clicks": 900, "lines": 10}    # with the ms between two records
-# Outputs, and whether only the last value of each key must be equal: early results depend on where commits fall.
-OUTPUTS = {"paid": False, "unpaid": False, "sessions": False, "late-clicks": False, "word-counts": True}
 
 
-def make_records(topic: str, step_ms: int, path: pathlib.Path) -> None:
-    """Write the records of a topic as JSON lines. Their times rise, but one of ten is up to 40 s late."""
+def in_order(digest: str, record: bytes) -> str:
+    """Add a record to a digest of all records of a key in their order."""
+    return hashlib.md5(digest.encode() + record).hexdigest()
+
+
+def last_value(_: str, record: bytes) -> str:
+    """Keep only the value of the last record: early results depend on where commits fall."""
+    return record.split(b" ", 1)[1].decode()
+
+
+OUTPUTS = {"paid": in_order, "unpaid": in_order, "sessions": in_order, "late-clicks": in_order,
+           "word-counts": last_value}
+
+
+def make_records(topic: str, step_ms: int, path: pathlib.Path, count: int = RECORDS // len(INPUTS),
+                 late_ms: int = 40000) -> None:
+    """Write the records of a topic as JSON lines. Their times rise, but one of ten is less than late_ms late."""
     choice = random.Random(topic)
     words = [f"w{number}" for number in range(5000)]
-    keys = max(100, RECORDS // 40)
+    keys = max(100, count // 10)
     with open(path, "w", encoding="ascii") as out:
         now = 1_700_000_000_000
-        for number in range(RECORDS // len(INPUTS)):
+        for number in range(count):
             now += choice.randrange(2 * step_ms)
-            late = choice.randrange(40000) if number % 10 == 0 else 0
+            late = choice.randrange(late_ms) if number % 10 == 0 else 0
             value = " ".join(choice.choices(words, k=3)) if topic == "lines" else str(number)
             out.write(f'{{"key":"k{choice.randrange(keys)}","value":"{value}","timestamp":{now - late}}}\n')
 
 
-def results(broker: harness.Broker) -> dict[str, dict[bytes, str]]:
-    """Return for each output and key a digest of all its records in their order, or of the last one."""
+def results(broker: harness.Broker, outputs: dict = OUTPUTS) -> dict[str, dict[bytes, str]]:
+    """Return for each output and key a digest of its committed records, made by the function of the output."""
     found: dict[str, dict[bytes, str]] = {}
-    for topic, only_last in OUTPUTS.items():
+    for topic, add in outputs.items():
         keys: dict[bytes, str] = {}
         command = [harness.MILLRACE, "consume", topic, "--format", "%k\\t%T %v\\n", "-b", broker.bootstrap]
         with subprocess.Popen(command, stdout=subprocess.PIPE) as reader:
             assert reader.stdout is not None
             for line in reader.stdout:
                 key, record = line.split(b"\t", 1)
-                if only_last:
-                    keys[key] = record.split(b" ", 1)[1].decode()
-                else:
-                    keys[key] = hashlib.md5(keys.get(key, "").encode() + record).hexdigest()
+                keys[key] = add(keys.get(key, ""), record)
         assert reader.returncode == 0, f"consume {topic}: exit code {reader.returncode}"
         found[topic] = keys
     return found
 
 
-def is_done(broker: harness.Broker) -> bool:
+def assert_equal(calm: dict[str, dict[bytes, str]], crashed: dict[str, dict[bytes, str]], seed: int) -> None:
+    for topic, keys in calm.items():
+        assert keys, f"{topic} is empty"
+        different = [key for key in keys.keys() | crashed[topic].keys() if keys.get(key) != crashed[topic].get(key)]
+        assert not different, f"seed {seed}: {topic}: {len(different)} keys differ, the first is {different[0]!r}"
+
+
+def is_done(broker: harness.Broker, count: int = len(MODULES) + 1) -> bool:
     rows = processors.listed(broker).values()
-    assert len(rows) == len(MODULES) + 1, list(rows)
+    assert len(rows) == count, list(rows)
     failed = [row for row in rows if row["state"] == "FAILED"]
     assert not failed, failed
     return all(row["state"] == "RUNNING" and row["lag"] == 0 for row in rows)
@@ -117,10 +134,7 @@ def test_results_equal_a_run_without_crashes() -> None:
     print(f"# seed {seed}: {RECORDS} records, {ROUNDS} kills, {inside} of them while records were processed; "
           + ", ".join(f"{topic}: {len(keys)} keys" for topic, keys in calm.items()))
     assert inside > 0, "no kill fell into the processing: more records are needed (KILL_RECORDS)"
-    for topic, keys in calm.items():
-        assert keys, f"{topic} is empty"
-        different = [key for key in keys.keys() | crashed[topic].keys() if keys.get(key) != crashed[topic].get(key)]
-        assert not different, f"seed {seed}: {topic}: {len(different)} keys differ, the first is {different[0]!r}"
+    assert_equal(calm, crashed, seed)
 
 
 if __name__ == "__main__":

@@ -23,6 +23,7 @@ restart_tests = {
   'compaction': 600,
   'file_systems': 300,
   'kill9': 600,
+  'kill9_cluster': 600,
   'kill9_hashtags': 600,
   'kill9_operators': 600,
   'kill9_sql': 600,
