@@ -12,7 +12,8 @@ if not meson.is_cross_build()
 endif
 install_data('server.properties', install_dir: share / 'doc/millrace')
 install_data('../metrics/alerts.yml', '../metrics/dashboard.json', install_dir: share / 'millrace')
-install_data('millrace.service', install_dir: get_option('prefix') / 'lib/systemd/system')
+install_data('millrace.service', 'millrace-processor@.service',
+  install_dir: get_option('prefix') / 'lib/systemd/system')
 
 # All that is built for `meson install --no-rebuild`. Without that option, Meson before 1.7 also builds the tests.
 alias_target('programs', installed_programs)

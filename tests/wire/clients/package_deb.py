@@ -63,15 +63,16 @@ def test_every_example_in_the_configuration_is_valid() -> None:
         assert done.stderr == b"", done.stderr.decode()
 
 
-def test_systemd_accepts_the_unit() -> None:
+def test_systemd_accepts_the_units() -> None:
     if not shutil.which("systemd-analyze"):
         raise harness.Skip("systemd-analyze is not installed")
-    text = (harness.ROOT / "tools" / "packages" / "millrace.service").read_text()
-    with tempfile.TemporaryDirectory(prefix="millrace-unit-") as name:
-        unit = pathlib.Path(name) / "millrace.service"
-        unit.write_text(text.replace("ExecStart=millrace", f"ExecStart={harness.BUILD}/millrace"))
-        done = harness.run(["systemd-analyze", "verify", "--man=no", unit])
-        assert done.stderr == b"", done.stderr.decode()
+    for file in ("millrace.service", "millrace-processor@.service"):
+        text = (harness.ROOT / "tools" / "packages" / file).read_text()
+        with tempfile.TemporaryDirectory(prefix="millrace-unit-") as name:
+            unit = pathlib.Path(name) / file.replace("@", "@example")
+            unit.write_text(text.replace("ExecStart=millrace", f"ExecStart={harness.BUILD}/millrace"))
+            done = harness.run(["systemd-analyze", "verify", "--man=no", unit])
+            assert done.stderr == b"", done.stderr.decode()
 
 
 def test_install_upgrade_remove_purge() -> None:
@@ -79,6 +80,7 @@ def test_install_upgrade_remove_purge() -> None:
         unit = (root.path / "usr/lib/systemd/system/millrace.service").read_text()
         program, *words = re.findall(r"(?m)^ExecStart=(.*)$", unit)[0].split()
         assert (root.path / ENABLED).is_symlink(), "the service is not enabled"
+        assert (root.path / "usr/lib/systemd/system/millrace-processor@.service").exists()
         broker = roots.Installed(root, f"/usr/bin/{program}", *words, user="millrace")
         with broker:
             config = root.path / CONFIG
