@@ -14,6 +14,11 @@
  *                                  "limit"?, "next"?} → 200 {"rows": see state_json.h, "next"}. The
  *                                  rows come in no particular order. If "next" is not null, send it
  *                                  with the same request to get more.
+ *     GET    /v1/processors/NAME/tasks → 200 {"loaded": bool, "tasks": [a saved task in base64
+ *                                  (processors/saved_task.h), or null], "processors": their names,
+ *                                  if NAME is a module with several}
+ *     POST   /v1/processors/NAME/tasks  {"tasks"}: replace the tasks of a processor that is not
+ *                                  loaded → 200 {"tasks": their number} when they are durable
  *     DELETE /v1/processors/NAME   → 200 {"name"}; ?forget=true also deletes its state;
  *                                  ?forget=state does so, but keeps dead letters
  *     POST   /v1/sql               {"sql", "text"?: bool, "rows"?: int, "memory"?: bytes,
@@ -119,6 +124,11 @@ void control_query(struct control *control, struct control_request *request, con
 /* control_sql.c: execute a statement; continue or end the query `id`. */
 void control_sql(struct control *control, struct control_request *request);
 void control_sql_cursor(struct control *control, struct control_request *request, const char *id);
+/* control_tasks.c: export or import the saved tasks of the processor `name`. */
+void control_export_tasks(
+    struct control *control, struct control_request *request, const char *name);
+void control_import_tasks(
+    struct control *control, struct control_request *request, const char *name);
 /* control_topics.c */
 void control_create_topic(struct control *control, struct control_request *request);
 void control_delete_topic(

@@ -432,9 +432,27 @@ static size_t find_post(const struct control_request *request)
     return i;
 }
 
+/* Process a request for the tasks of a processor. Returns false for any other request. */
+static bool handle_tasks(struct control *control, struct control_request *request)
+{
+    char *name = action_path_name(request->path, "/tasks");
+    if (!name)
+        return false;
+    if (is_method(request, "GET"))
+        control_export_tasks(control, request, name);
+    else if (is_method(request, "POST"))
+        control_import_tasks(control, request, name);
+    else
+        request->respond(
+            request, 405, control_error("%s does not support %s", request->path, request->method));
+    mem_free(name);
+    return true;
+}
+
 void control_handle(struct control *control, struct control_request *request)
 {
-    if (control_users(control, request) || control_acls(control, request))
+    if (control_users(control, request) || control_acls(control, request) ||
+        handle_tasks(control, request))
         return;
     static const char processors[] = "/v1/processors", one[] = "/v1/processors/";
     static const char topic[] = "/v1/topics/", cursor[] = "/v1/sql/";

@@ -173,6 +173,7 @@ broker_sources = files(
   'control_backup.c',
   'control_query.c',
   'control_sql.c',
+  'control_tasks.c',
   'control_tests.c',
   'control_topics.c',
   'control_users.c',

@@ -107,6 +107,7 @@ processors_sources = isolation_sources + files(
   'runner_writers.c',
   'runs.c',
   'saved_task.c',
+  'transfer.c',
   'watchdog.c',
   'workers.c',
   'writers.c',

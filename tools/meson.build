@@ -37,7 +37,7 @@ tools_millrace_main = files('acls.c', 'fatal_signal.c', 'millrace.c', 'process_q
 tools_text_lib = static_library('tools_text',
   'client/input.c', 'client/json_text.c', 'client/line.c', 'client/record.c', 'client/record_format.c',
   'client/text.c', 'console/guard.c', 'console/history.c', 'console/position.c', 'console/post_body.c',
-  'console/url.c', 'console/value.c',
+  'console/url.c', 'console/value.c', 'mirror/copy_map.c',
   dependencies: [protocol_dep, jansson_dep])
 tools_text_dep = declare_dependency(link_with: tools_text_lib, dependencies: [tools_dep])
 
@@ -46,6 +46,7 @@ tools_client_dep = declare_dependency(
 subdir('client')
 subdir('cluster')
 subdir('console')
+subdir('mirror')
 
 install_man('millrace.1', 'millrace.3')
 

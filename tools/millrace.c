@@ -1,9 +1,9 @@
 /*
  * millrace.c - the program `millrace`: passes each command to the part that implements it.
  *
- * `topics`, `produce`, `consume`, `groups`, `cluster`, `console` and `sql` are in a second program,
- * millrace-client, so that the broker never loads librdkafka. This program executes it with the
- * same arguments. It must be in the same directory or, if Millrace is installed, in
+ * `topics`, `produce`, `consume`, `groups`, `cluster`, `console`, `mirror` and `sql` are in a
+ * second program, millrace-client, so that the broker never loads librdkafka. This program executes
+ * it with the same arguments. It must be in the same directory or, if Millrace is installed, in
  * ../libexec/millrace.
  */
 #include <errno.h>
@@ -38,6 +38,7 @@ static const char help[] =
     "  groups                List, describe, reset and delete consumer groups.\n"
     "  sql                   Ask questions about topics, and start continuous queries.\n"
     "  cluster               Show brokers, version and state of a cluster.\n"
+    "  mirror                Copy topics, group offsets and processors to another cluster.\n"
     "  top                   Show rates, latencies and the busiest topics of a running broker.\n"
     "  console               Show topics, records, groups and processors on a web page.\n"
     "  process               Load, list, unload and create stream processors.\n"
@@ -48,16 +49,16 @@ static const char help[] =
     "  --version             Print the version.\n"
     "  --help                Print this text; `millrace COMMAND --help` explains a command.\n"
     "\n"
-    "topics, produce, consume, groups, sql, cluster and console work with any Kafka cluster\n"
-    "(-b HOST:PORT).\n"
+    "topics, produce, consume, groups, sql, cluster, mirror and console work with any Kafka\n"
+    "cluster (-b HOST:PORT).\n"
     "\n"
     "Exit codes: 0 done, 1 failed, 2 wrong usage, 3 no broker answered, 130 interrupted.\n";
 
 static int unknown_command(const char *word)
 {
     static const char *const names[] = { "serve", "topics", "produce", "consume", "groups",
-        "cluster", "sql", "top", "console", "process", "storage", "users", "acls", "--version",
-        "--help" };
+        "cluster", "mirror", "sql", "top", "console", "process", "storage", "users", "acls",
+        "--version", "--help" };
     struct nearest nearest;
 
     nearest_init(&nearest, word);
@@ -128,7 +129,7 @@ static void fill_standard_descriptors(void)
 int main(int argc, char **argv)
 {
     static const char *const client_commands[] = { "topics", "produce", "consume", "groups",
-        "cluster", "console", "sql" };
+        "cluster", "console", "mirror", "sql" };
     const char *word = argc > 1 ? argv[1] : "";
 
     fill_standard_descriptors();

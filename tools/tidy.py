@@ -41,7 +41,7 @@ TOP_LEVEL = {*FOLDERS, "meson.build", "README.md", "LICENSE", "NOTICE", ".git", 
 CONFINED = {
     "uv.h": ["broker/", "storage/platform/disk_plain.c"],
     "liburing.h": ["storage/platform/disk_uring.c"],
-    "librdkafka/rdkafka.h": ["tools/client/", "tools/cluster/", "tools/console/"],
+    "librdkafka/rdkafka.h": ["tools/client/", "tools/cluster/", "tools/console/", "tools/mirror/"],
     "jansson.h": ["tools/", "broker/"],
     "http_parser.h": ["tools/", "broker/"],
     "seccomp.h": ["processors/isolation/sandbox.c"],

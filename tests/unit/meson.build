@@ -183,6 +183,7 @@ unit_tests = {
   'tools/client_record': [tools_text_dep],
   'tools/command': [tools_dep],
   'tools/console': [tools_text_dep],
+  'tools/copy_map': [tools_text_dep],
   'tools/history': [tools_text_dep, threads_dep],
   'tools/input': [tools_text_dep],
   'tools/json_text': [tools_text_dep],

@@ -2,7 +2,7 @@
  * main.c - the program millrace-client: commands for any Kafka cluster, using librdkafka.
  *
  * `millrace` executes it for `topics`, `produce`, `consume`, `groups`, `cluster`, `console`,
- * `sql` and `process run -b`.
+ * `mirror`, `sql` and `process run -b`.
  */
 #include <stdio.h>
 #include <string.h>
@@ -15,6 +15,7 @@
 #include "tools/client/sql.h"
 #include "tools/client/topics.h"
 #include "tools/console/console.h"
+#include "tools/mirror/command.h"
 
 int main(int argc, char **argv)
 {
@@ -37,6 +38,7 @@ int main(int argc, char **argv)
             .commands = groups_commands },
         cluster_command,
         console_command,
+        mirror_command,
         sql_command,
         { .name = "process",
             .synopsis = "COMMAND",

@@ -9,7 +9,8 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 import harness
 
 CLIENT = ["topics list", "topics create", "topics describe", "topics alter", "topics trim", "topics delete", "produce",
-          "consume", "groups list", "groups describe", "groups reset", "groups delete", "cluster", "console"]
+          "consume", "groups list", "groups describe", "groups reset", "groups delete", "cluster", "console",
+          "mirror"]
 PROCESS = ["process list", "process load", "process run", "process rewind", "process unload", "process skip",
            "process show", "process query"]
 LEAVES = [*CLIENT, *PROCESS, "process new", "process test", "storage backup", "storage check", "top",

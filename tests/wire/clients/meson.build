@@ -30,6 +30,7 @@ client_tests = {
   'library_abi': 300,
   'login': 300,
   'metrics': 300,
+  'mirror': 300,
   'misbehaving': 300,
   'network': 300,
   'package_deb': 300,

@@ -1,0 +1,9 @@
+/* command.h - the command `millrace mirror`. */
+#ifndef MIRROR_COMMAND_H
+#define MIRROR_COMMAND_H
+
+#include "tools/command.h"
+
+extern const struct command mirror_command;
+
+#endif

@@ -1,0 +1,228 @@
+/*
+ * mirror.h - what the files of `millrace mirror` share.
+ *
+ * The mirror keeps nothing but what the two clusters have. Each transaction of the target holds
+ * copied records together with progress records (copy_map.h). After any error, the mirror closes
+ * all clients and starts again from these, as it does after a crash.
+ *
+ * It works in rounds: look whether the processors have stopped, ask for the ends of the source,
+ * and copy in one transaction. If the copy has reached these ends, translate the offsets of groups
+ * and move the stopped processors.
+ *
+ * Functions that return int return an exit code, and have printed a message unless it is EXIT_DONE.
+ */
+#ifndef MIRROR_MIRROR_H
+#define MIRROR_MIRROR_H
+
+#include "processors/saved_task.h"
+#include "tools/client/interrupt.h"
+#include "tools/client/session.h"
+#include "tools/mirror/copy_map.h"
+
+#define MIRROR_PROGRESS_TOPIC "millrace.mirror"
+
+struct mirror_settings {
+    struct common common;
+    const char *to, *to_config, *to_profile, *socket, *to_socket;
+    struct texts to_properties, groups, processors;
+    bool all_groups, until_equal;
+};
+
+/* The source or the target. */
+struct side {
+    const char *role; /* "source" or "target" */
+    struct common common;
+    const char *socket;     /* of a broker that runs the processors itself; NULL: a cluster */
+    struct session admin;   /* its end offsets include open transactions */
+    struct session scanner; /* for side_scan */
+    char *cluster_id;
+};
+
+struct mirror_partition {
+    struct mirror_topic *topic;
+    int32_t index;
+    struct copy_map map;      /* of the committed copies */
+    struct copy_map pending;  /* of the copies in the open transaction */
+    int64_t next;             /* the next offset to read at the source */
+    int64_t end;              /* the end of the source when it was last asked */
+    int64_t target_next;      /* the offset that the next copy must get */
+    int64_t target_delivered; /* the offset that the next delivery report must have */
+    bool diverged;            /* the target has records that the source does not have */
+    bool renewed;             /* map.generation is not stored yet */
+    bool reading;
+};
+
+enum topic_role {
+    TOPIC_NAMED,
+    TOPIC_OF_JOB, /* an input or the dead letters */
+    TOPIC_CHANGELOG,
+};
+
+struct mirror_topic {
+    char *name;
+    enum topic_role role;
+    struct mirror_partition *partitions;
+    int32_t partition_count;
+    rd_kafka_topic_t *read, *written;
+};
+
+/* The saved tasks of a processor on one side. A zeroed struct is empty. */
+struct job_tasks {
+    bool running;
+    size_t count;
+    struct out *encoded;      /* by number of the task; empty if it has never committed */
+    struct saved_task *saved; /* decoded from these; zeroed if it has never committed */
+};
+
+/* A processor that is to be moved. */
+struct job {
+    char *name;
+    struct job_tasks tasks; /* at the source, as jobs_look has seen them */
+};
+
+struct mirror {
+    const struct mirror_settings *settings;
+    struct interrupt *interrupt;
+    json_t *notes; /* the messages that were printed, as keys; outlives this struct */
+    struct side source, target;
+    struct session reader, writer;
+    rd_kafka_queue_t *queue; /* the records of all partitions of the source */
+    struct mirror_topic *topics;
+    size_t topic_count, topic_capacity;
+    struct job *jobs;
+    size_t job_count, job_capacity;
+    int64_t batch_size; /* all topics of the target accept record batches of this size */
+    bool in_transaction;
+    rd_kafka_resp_err_t delivery_error;       /* the first one */
+    const struct mirror_partition *disturbed; /* a copy has got an unexpected offset there */
+    bool jobs_moved;
+    bool refused;    /* starting again can't help */
+    uint64_t copied; /* records in committed transactions */
+};
+
+#define mirror_foreach(mirror, p)                                                                  \
+    for (struct mirror_partition *p = topics_next(mirror, NULL); p; p = topics_next(mirror, p))
+
+/* ---- command.c ------------------------------------------------------------------------------- */
+
+/* Print why the mirror must end. Returns EXIT_FAILED. */
+int mirror_refuse(struct mirror *mirror, const char *format, ...) PRINTF_LIKE(2, 3);
+/* Print a message on stderr, unless it was printed before. */
+void mirror_note(struct mirror *mirror, const char *format, ...) PRINTF_LIKE(2, 3);
+/* Print an event on stdout: `json`, which it releases, or the formatted line. */
+void mirror_report(const struct mirror *mirror, json_t *json, const char *format, ...)
+    PRINTF_LIKE(3, 4);
+
+/* ---- side.c: requests to one cluster --------------------------------------------------------- */
+
+int side_open(struct mirror *mirror, struct side *side) MUST_CHECK;
+void side_close(struct side *side);
+/* Open one more client. `presets` has keys and values, and ends with NULL. Takes `conf`, which is
+ * from session_conf. */
+int side_open_client(struct session *session, rd_kafka_type_t type, rd_kafka_conf_t *conf,
+    const char *const *presets) MUST_CHECK;
+/* Open a consumer of committed records that reports the ends of partitions. */
+int side_open_reader(struct side *side, struct session *session, const char *wait_ms) MUST_CHECK;
+/* Get the number of partitions of a topic; 0 if it does not exist. */
+int side_partitions(struct side *side, const char *topic, int32_t *ret) MUST_CHECK;
+/* Replace RD_KAFKA_OFFSET_BEGINNING and RD_KAFKA_OFFSET_END in `list` by offsets. */
+int side_offsets(struct side *side, rd_kafka_topic_partition_list_t *list) MUST_CHECK;
+
+struct scan {
+    const char *topic;
+    int32_t partition;
+    int64_t from, to;
+    /* Take a record. Returns false to end the scan. */
+    bool (*each)(void *context, const rd_kafka_message_t *message);
+    void *context;
+};
+/* Read the committed records in a range of offsets. Waits for open transactions in it. */
+int side_scan(struct mirror *mirror, struct side *side, const struct scan *scan) MUST_CHECK;
+/* Send a request to the control socket. Releases `body`. The caller releases *ret. */
+int side_control(
+    struct side *side, const char *method, const char *path, json_t *body, json_t **ret) MUST_CHECK;
+
+/* ---- topics.c: the topics to copy ------------------------------------------------------------ */
+
+/* Add a topic, unless it is there already. Not allowed after topics_prepare. */
+void topics_add(struct mirror *mirror, struct bytes name, enum topic_role role);
+/* Return a partition of a topic that is copied, or NULL. */
+struct mirror_partition *topics_find(const struct mirror *mirror, struct bytes name, int32_t index);
+/* Return the partition that follows `after`, or the first one for NULL. Returns NULL at the end. */
+struct mirror_partition *topics_next(
+    const struct mirror *mirror, const struct mirror_partition *after);
+/* Find the partitions of the source, and create those that the target lacks. */
+int topics_prepare(struct mirror *mirror) MUST_CHECK;
+/* Let the target have a topic with so many partitions. A new one gets those of the settings in
+ * `configs` that the target accepts. */
+int topics_ensure(
+    struct mirror *mirror, const char *name, int32_t partitions, json_t *configs) MUST_CHECK;
+/* Set `end` of all partitions. Fails if a topic of the source has got more partitions. */
+int topics_ask_ends(struct mirror *mirror) MUST_CHECK;
+/* Return whether all partitions are copied up to `end`. */
+bool topics_at_end(const struct mirror *mirror);
+void topics_done(struct mirror *mirror);
+
+/* ---- progress.c: where the copy continues ---------------------------------------------------- */
+
+/* Read the progress records of both sides, and check the partitions of the target against them. */
+int progress_load(struct mirror *mirror) MUST_CHECK;
+/* Send the progress records of the open transaction. */
+int progress_send(struct mirror *mirror) MUST_CHECK;
+/* Refuse to write to a partition that has diverged. */
+int progress_refuse(struct mirror *mirror, const struct mirror_partition *partition);
+
+/* ---- copy.c: the transactions ---------------------------------------------------------------- */
+
+/* Open the producer. This ends the open transaction of an earlier mirror, and fences it. */
+int copy_open_writer(struct mirror *mirror) MUST_CHECK;
+int copy_start_reading(struct mirror *mirror) MUST_CHECK;
+/* Copy records for a short time, and commit them. With `hurry`, stops at the partitions' `end`. */
+int copy_round(struct mirror *mirror, bool hurry) MUST_CHECK;
+/* Send a record that is not a copy. Begins a transaction if none is open. */
+int copy_send(struct mirror *mirror, const char *topic, int32_t partition, struct bytes key,
+    struct bytes value) MUST_CHECK;
+/* Commit the open transaction, if there is one, with its progress records. */
+int copy_commit(struct mirror *mirror) MUST_CHECK;
+void copy_close(struct mirror *mirror);
+/* Return whether a record is a statement of a writer of an internal topic. */
+bool copy_is_statement(const rd_kafka_message_t *message);
+
+/* ---- groups.c -------------------------------------------------------------------------------- */
+
+/* Translate the committed offsets. *ret_equal: no group of the target is left before the source. */
+int groups_translate(struct mirror *mirror, bool *ret_equal) MUST_CHECK;
+/* Set offsets of a group of the target that has no members. */
+int groups_commit(struct mirror *mirror, const char *group,
+    const rd_kafka_topic_partition_list_t *offsets) MUST_CHECK;
+/* Return whether a task has committed this offset only to show its lag. */
+bool groups_shows_lag(const rd_kafka_topic_partition_t *offset);
+/* Return whether a group in this state has members. */
+bool groups_has_members(rd_kafka_consumer_group_state_t state);
+
+/* ---- job_tasks.c: saved tasks in a broker or on a cluster ------------------------------------ */
+
+/* Fill an empty struct. With `unless_running`, a running processor may get no tasks. The caller
+ * always calls job_tasks_done. */
+int job_tasks_read(struct mirror *mirror, struct side *side, const char *name, bool unless_running,
+    struct job_tasks *tasks) MUST_CHECK;
+/* Replace the tasks at the target by tasks->saved. */
+int job_tasks_write(
+    struct mirror *mirror, const char *name, const struct job_tasks *tasks) MUST_CHECK;
+void job_tasks_done(struct job_tasks *tasks);
+/* Ask a broker for the tasks of a processor, or the processors of a module: see control.h of the
+ * broker. The caller releases *ret. */
+int job_tasks_ask(struct side *side, const char *name, json_t **ret) MUST_CHECK;
+
+/* ---- jobs.c: moving processors --------------------------------------------------------------- */
+
+/* Find the processors that --processor names, and add their topics. */
+int jobs_open(struct mirror *mirror) MUST_CHECK;
+/* Read the tasks at the source. Call it before topics_ask_ends. */
+int jobs_look(struct mirror *mirror) MUST_CHECK;
+/* Move the processors if all of them have been stopped since jobs_look, and set jobs_moved. All
+ * partitions must be at their `end`. */
+int jobs_move(struct mirror *mirror) MUST_CHECK;
+void jobs_done(struct mirror *mirror);
+
+#endif
