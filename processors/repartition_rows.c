@@ -121,8 +121,10 @@ static int open_chunk(struct rows *rows)
         buffer_unref(buffer);
         return -EBADMSG;
     }
+    struct aborted_batches aborted; /* `millrace mirror` writes changelogs in transactions */
+    aborted.count = log_aborted_batches(rows->read.log, buffer_bytes(buffer), &aborted.offsets);
     input_reader_init(&rows->reader, rows->next);
-    input_reader_add_chunk(&rows->reader, buffer, end, (struct aborted_batches){ 0 });
+    input_reader_add_chunk(&rows->reader, buffer, end, aborted);
     rows->open = true;
     rows->next = end;
     return 0;

@@ -80,8 +80,11 @@ static bool submit_first(struct lane *lane, const struct list *runners)
         if (!chunk || runner->job_running)
             continue;
         runner->restore_chunk = NULL;
+        struct aborted_batches aborted; /* `millrace mirror` writes changelogs in transactions */
+        aborted.count =
+            log_aborted_batches(runner->restore_log, buffer_bytes(chunk), &aborted.offsets);
         input_reader_add_chunk(&runner->task->stores[runner->restoring].changelog_reader, chunk,
-            runner->restore_next, (struct aborted_batches){ 0 });
+            runner->restore_next, aborted);
         lane->restorer = runner;
         runner_submit(runner, TASK_RESTORE);
         read_chunk(runner);
