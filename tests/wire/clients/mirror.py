@@ -20,6 +20,7 @@ import harness
 import processors
 
 sys.path[:0] = [str(harness.ROOT / "tools" / "sample"), str(harness.ROOT / "tests" / "bench")]
+import broker as bench  # noqa: E402
 import make_posts  # noqa: E402
 
 PLUGINS = harness.BUILD / "processors"
@@ -98,7 +99,7 @@ class Follower:
 def test_copies_records_and_settings_exactly() -> None:
     odd = [{"key": None, "value": "", "timestamp": 5}, {"key": "", "value": None, "timestamp": 3},
            {"key_base64": "/wA=", "value": "x" * 900_000, "headers": {"null": None, "empty": "", "text": "a"}}]
-    with Broker({"log.cleaner.backoff.ms": 50}) as source, Broker() as target:
+    with Broker({"log.cleaner.backoff.ms": 50, "checkpoint.interval.ms": 200}) as source, Broker() as target:
         create(source, "plain", "-p", "3", "-c", "retention.ms=-1", "-c", "segment.bytes=7000000")
         create(source, "compact", "-c", "cleanup.policy=compact", "-c", "segment.ms=100", "-c",
                "min.cleanable.dirty.ratio=0")
@@ -109,7 +110,7 @@ def test_copies_records_and_settings_exactly() -> None:
         produce(source, "stamped", numbered(0, 3))
         produce(source, "compact", numbered(0, 50) + numbered(0, 50)[::2])
         harness.wait_until(lambda: produce(source, "compact", numbered(0, 1))
-                           or records(source, "compact")[1]["offset"] == 3, what="compaction")
+                           or records(source, "compact")[1]["offset"] == 3, what="compaction", every_s=0.2)
         done = mirror(source, target, "plain", "compact", "stamped")
         assert b"source and target are equal" in done.stdout and b"LogAppendTime is not copied" in done.stderr, done
         assert contents(target, "plain") == contents(source, "plain") and len(contents(target, "plain")) == 103
@@ -124,6 +125,12 @@ def test_copies_records_and_settings_exactly() -> None:
         assert contents(target, "plain") == contents(source, "plain")
 
 
+def newest_copy(target: Broker) -> int:
+    """Return the highest value in the topic t, committed or not."""
+    rows = records(target, "t", "--isolation", "read_uncommitted", "--from", "-2")
+    return max((int(row["value"]) for row in rows), default=-1)
+
+
 def test_survives_kills_of_the_mirror_the_source_and_the_target() -> None:
     with Broker() as source, Broker() as target:
         create(source, "t", "-p", "2")
@@ -132,9 +139,7 @@ def test_survives_kills_of_the_mirror_the_source_and_the_target() -> None:
         for victim in (None, source, target, None):
             produce(source, "t", numbered(end, end + 5000, 2))
             end += 5000
-            harness.wait_until(lambda: records(target, "t", "--isolation", "read_uncommitted", "--from", "-2")[-1:]
-                               and int(records(target, "t", "--isolation", "read_uncommitted", "--from", "-2")
-                                       [-1]["value"]) >= end - 5000, 60, "copies")
+            harness.wait_until(lambda: newest_copy(target) >= end - 5000, 60, "copies")
             if victim:
                 victim.restart(crash=True)
             else:
@@ -279,6 +284,63 @@ def test_a_processor_moves_between_brokers_when_it_has_stopped() -> None:
         assert values(records(here, "trending")) == values(undisturbed("hashtags", "posts", "trending"))
         harness.millrace("process", "unload", "hashtags", "--forget", broker=there)
         assert b"changelog" not in harness.millrace("topics", "list", broker=there).stdout
+
+
+@contextlib.contextmanager
+def cluster() -> typing.Iterator[Broker]:
+    started = bench.Kafka(os.environ["MIRROR_KAFKA"], ["-Xmx512M"]) if os.environ.get("MIRROR_KAFKA") else Broker()
+    try:
+        yield started
+    finally:
+        started.remove()
+
+
+def work_on_cluster(there: Broker, module: str, group: str, topic: str, output: str) -> None:
+    """Run the module until the processor `group` has processed its input, and there is new output."""
+    def at_end() -> bool:
+        return all(offset >= ends[n] for n, offset in enumerate(consumers.committed(there, group, topic, 2)))
+
+    before = len(records(there, output))
+    ends = {row["partition"]: row["offset"] + 1 for row in records(there, topic)}
+    process = harness.spawn([harness.MILLRACE, "process", "run", PLUGINS / f"{module}.so", "-b", there.bootstrap, "-c",
+                             "idle.advance=none"], stderr=subprocess.DEVNULL)
+    harness.wait_until(lambda: at_end() and len(records(there, output)) > before, 30, "the end of the input", 0.1)
+    process.send_signal(signal.SIGTERM)
+    assert process.wait(harness.WAIT_S) == 0
+
+
+def there_and_back(module: str, group: str, topic: str, output: str) -> list[dict]:
+    """Process a third of the input in the broker, a third on a cluster, and the rest in the broker."""
+    thirds = posts_in_thirds()
+    with Broker() as here, cluster() as there:
+        create(here, topic, "-p", "2")
+        create(here, output, "-c", "durability=fsync")  # Apache Kafka refuses this setting
+        abort_records(here, topic)
+        produce(here, topic, thirds[0])
+        work_in_broker(here, module)
+        produce(here, topic, thirds[1][:500])
+        mirror(here, there, output, "-p", module, "-s", here.socket)
+        assert records(there, output)
+        produce(there, topic, thirds[1][500:])
+        work_on_cluster(there, module, group, topic, output)
+        produce(there, topic, thirds[2][:500])
+        for name in harness.millrace("topics", "list", broker=here).stdout.decode().split():
+            if name.endswith("-changelog"):
+                abort_records(here, name)  # as a mirror that is killed
+        mirror(there, here, output, "-p", module, "--to-socket", here.socket)
+        produce(here, topic, thirds[2][500:])
+        finish(here, module)
+        return records(here, output)
+
+
+def test_windows_are_exact_after_a_move_to_a_cluster_and_back() -> None:
+    rows = there_and_back("hashtags", "hashtags", "posts", "trending")
+    assert values(rows) == values(undisturbed("hashtags", "posts", "trending"))
+
+
+def test_a_module_with_an_internal_topic_moves_to_a_cluster_and_back() -> None:
+    rows = there_and_back("wordcount", "wc-split", "lines", "word-counts")
+    assert dict(values(rows)) == dict(values(undisturbed("wordcount", "lines", "word-counts")))
 
 
 if __name__ == "__main__":
