@@ -18,6 +18,7 @@ client_tests = {
   'cli_client': 300,
   'cli_records': 300,
   'clients': 600,
+  'cluster_runner': 600,
   'console': 300,
   'console_page': 300,
   'consumer_groups': 600,
@@ -61,6 +62,6 @@ client_tests = {
 command_tests = ['cli_admin', 'cli_client', 'cli_records', 'console_page', 'top', 'volume']
 foreach name, seconds : client_tests
   test(name, python, args: files(name + '.py'), suite: name in command_tests ? ['wire', 'commands'] : ['wire'],
-    protocol: 'tap', env: wire_env, depends: client_programs, timeout: seconds,
+    protocol: 'tap', env: wire_env, depends: client_programs + example_modules, timeout: seconds,
     priority: name == 'kafka_tools' ? 2 : 1) # the longest test starts first
 endforeach

@@ -83,8 +83,8 @@ def test_a_run_on_another_cluster_gives_the_same_output() -> None:
         done = harness.millrace(*words, "-c", "output.out=most", "-c", "on.error=dead")
         assert b"there.dead" in done.stdout and len(output(broker, "most")) == 600, done
         assert output(broker, "there.dead") == ["=no key"], output(broker, "there.dead")
-        done = harness.millrace(*words[:3], *words[4:], check=False)
-        assert done.returncode == 2 and b"--until-end" in done.stderr, done
+        done = harness.millrace(*words, "--keep-state", check=False)
+        assert done.returncode == 2 and b"--keep-state" in done.stderr, done
 
 
 def test_a_run_that_fails_says_why() -> None:
