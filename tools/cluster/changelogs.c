@@ -3,8 +3,8 @@
  * starts. See worker.h.
  *
  * A store needs the offset of its next record before it is written, but the markers of transactions
- * take offsets, too. So log_next is a lower bound, which each commit corrects. A restore that begins
- * a few records too early gives the same state. A snapshot has the true offsets.
+ * take offsets, too. So log_next is a lower bound, which each commit corrects. A restore that
+ * begins a few records too early gives the same state. A snapshot has the true offsets.
  */
 #include <errno.h>
 

@@ -1,9 +1,9 @@
 /*
  * member.h - the membership of this process in the consumer group of one processor.
  *
- * The members subscribe to NAME.checkpoints, which has a partition for each task, and fetch nothing.
- * The assignment is cooperative and sticky, so a rebalance stops only the tasks that move. Only the
- * main thread calls these functions.
+ * The members subscribe to NAME.checkpoints, which has a partition for each task, and fetch
+ * nothing. The assignment is cooperative and sticky, so a rebalance stops only the tasks that move.
+ * Only the main thread calls these functions.
  */
 #ifndef CLUSTER_MEMBER_H
 #define CLUSTER_MEMBER_H

@@ -1,4 +1,4 @@
-/* Restores the stores of a task: first from their snapshots, then from the cluster. See worker.h. */
+/* Restores the stores of a task: from their snapshots, then from the cluster. See worker.h. */
 #include <errno.h>
 
 #include "protocol/base/mem.h"

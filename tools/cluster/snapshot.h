@@ -2,8 +2,8 @@
  * snapshot.h - a copy of one changelog partition on a local disk, so that a restart reads only the
  * tail from the cluster.
  *
- * A task keeps its changelog at a few records for each row, and the copy drops its start in the same
- * way. It has only committed records, with their offsets. Nothing is synced: after a crash or a
+ * A task keeps its changelog at a few records for each row, and the copy drops its start in the
+ * same way. It has only committed records, with their offsets. Nothing is synced: after a crash or a
  * power cut the copy ends at its first damaged frame, and the cluster has the rest. After an error
  * of the disk the copy is not used any more, and the task continues without it.
  */
@@ -34,8 +34,8 @@ struct snapshot_range {
 };
 
 /* Open the copy in a directory, which is created if it is missing. Pass the record batches from
- * range->start on to `each`, with the offset up to which they are complete; the first ones can begin
- * earlier. Whatever does not belong to the range is deleted. Returns the offset from which the
+ * range->start on to `each`, with the offset up to which they are complete; the first ones can
+ * begin earlier. Whatever does not belong to the range is deleted. Returns the offset from which the
  * cluster must be read. */
 int64_t snapshot_open(struct snapshot *snapshot, const char *directory,
     const struct snapshot_range *range,

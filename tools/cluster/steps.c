@@ -70,8 +70,8 @@ static int start_feeds(struct attempt *attempt, struct fed_task *fed)
     return r;
 }
 
-/* After a connection has failed, find out whether the cluster answers. While it does not, the inputs
- * count as having records: an outage must not look like a silence, which would close windows. */
+/* After a connection has failed, find out whether the cluster answers. While it does not, the
+ * inputs count as having records: an outage must not look like a silence, which closes windows. */
 static void check_cluster(struct attempt *attempt)
 {
     struct session *session = &attempt->consumer;

@@ -2,8 +2,8 @@
  * The producer of a task, and its transactions. See worker.h.
  *
  * librdkafka has three kinds of errors. A retriable call is repeated. After an abortable error the
- * transaction is aborted, and after a fatal one the producer is destroyed. Both end the attempt, and
- * end the task if another attempt would meet the same error.
+ * transaction is aborted, and after a fatal one the producer is destroyed. Both end the attempt,
+ * and end the task if another attempt would meet the same error.
  */
 #include <errno.h>
 #include <stdio.h>

@@ -8,8 +8,8 @@
  * So the results are exact even if two processes both believe that they own the task; the consumer
  * group (member.h) only distributes the work.
  *
- * A transaction has the write batches of several steps. If it fails, the memory of the task is ahead
- * of the cluster. So the attempt ends, and the next one starts from the last commit.
+ * A transaction has the write batches of several steps. If it fails, the memory of the task is
+ * ahead of the cluster. So the attempt ends, and the next one starts from the last commit.
  *
  * The functions return 0, or
  *     -EAGAIN     the attempt has failed, and another one can succeed; `reason` says why
@@ -121,7 +121,7 @@ static inline bool attempt_must_stop(const struct attempt *attempt)
 {
     return atomic_load(&attempt->worker->stop_ns) != 0;
 }
-/* Wait until records arrive, until the worker must stop, or until a time; at most WORKER_POLL_MS. */
+/* Wait until records arrive, the worker must stop, or `until_ns`; at most WORKER_POLL_MS. */
 void attempt_wait(struct attempt *attempt, int64_t until_ns);
 /* Ask for the offsets of the first record, and after the last committed one. */
 int attempt_range(struct attempt *attempt, const char *topic, int32_t partition, int64_t *ret_low,
@@ -142,7 +142,7 @@ int positions_load(struct attempt *attempt) MUST_CHECK;
 void positions_save(
     struct attempt *attempt, struct out *to, rd_kafka_topic_partition_list_t *offsets);
 
-/* restore.c: read a partition from feed->next_offset to feed->end_offset. `each` takes the chunks. */
+/* restore.c: read a partition from feed->next_offset to feed->end_offset. `each` takes chunks. */
 int restore_read(struct attempt *attempt, struct feed *feed,
     int (*each)(void *context, struct buffer *chunk, int64_t end), void *context) MUST_CHECK;
 /* Restore all stores, from their snapshots and their changelogs. */

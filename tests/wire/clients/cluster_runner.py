@@ -275,7 +275,8 @@ def test_a_service_manager_gets_messages_metrics_and_exit_codes():
                 return found
             harness.wait_until(lambda: sums()["records_total"] == 30, what="30 records in the metrics")
             found = sums()
-            assert (found["state"], found["emitted_total"], found["lag"]) == (2, 30, 0) and found["commits_total"], found
+            assert (found["state"], found["emitted_total"], found["lag"]) == (2, 30, 0), found
+            assert found["commits_total"], found
         assert manager.recv(100) == b"STOPPING=1"
 
 
