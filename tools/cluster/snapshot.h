@@ -3,9 +3,9 @@
  * tail from the cluster.
  *
  * A task keeps its changelog at a few records for each row, and the copy drops its start in the
- * same way. It has only committed records, with their offsets. Nothing is synced: after a crash or a
- * power cut the copy ends at its first damaged frame, and the cluster has the rest. After an error
- * of the disk the copy is not used any more, and the task continues without it.
+ * same way. It has only committed records, with their offsets. Nothing is synced: after a crash or
+ * a power cut the copy ends at its first damaged frame, and the cluster has the rest. After an
+ * error of the disk the copy is not used any more, and the task continues without it.
  */
 #ifndef CLUSTER_SNAPSHOT_H
 #define CLUSTER_SNAPSHOT_H
@@ -35,8 +35,8 @@ struct snapshot_range {
 
 /* Open the copy in a directory, which is created if it is missing. Pass the record batches from
  * range->start on to `each`, with the offset up to which they are complete; the first ones can
- * begin earlier. Whatever does not belong to the range is deleted. Returns the offset from which the
- * cluster must be read. */
+ * begin earlier. Whatever does not belong to the range is deleted. Returns the offset from which
+ * the cluster must be read. */
 int64_t snapshot_open(struct snapshot *snapshot, const char *directory,
     const struct snapshot_range *range,
     void (*each)(void *context, struct bytes batches, int64_t end), void *context);

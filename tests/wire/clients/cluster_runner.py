@@ -140,6 +140,25 @@ def test_copies_share_the_tasks_and_hand_them_over_with_their_state():
     assert len(offsets) == 8 and all(row["lag"] == 0 for row in offsets), offsets
 
 
+def test_a_script_of_sql_keeps_its_state_over_a_restart():
+    script = pathlib.Path(DIRECTORY.name) / "sums.sql"
+    job = Job(script, {"in": 2})
+    job.config = []
+    script.write_text(f"""
+        CREATE STREAM sales (shop VARCHAR, amount BIGINT) WITH (topic='{job.topic("in")}', format='json');
+        CREATE TABLE sums WITH (topic='{job.topic("out")}')
+            AS SELECT shop, SUM(amount) AS total FROM sales GROUP BY shop;
+    """)
+
+    def totals():
+        return {record["key"]: json.loads(record["value"])["total"] for record in job.read(job.topic("out"))}
+
+    for total in (20, 40):
+        job.produce("in", [{"value": json.dumps({"shop": f"s{i % 3}", "amount": 2})} for i in range(30)])
+        with Copy(job):
+            harness.wait_until(lambda: totals() == {"s0": total, "s1": total, "s2": total}, WAIT_S, "the sums", 0.1)
+
+
 def restored(copy):
     found = copy.wait_for(r"restored (\d+) bytes from the disk, (\d+) from the cluster")
     return int(found[1]), int(found[2])
