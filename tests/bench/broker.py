@@ -85,13 +85,9 @@ class Kafka:
         cluster = harness.run([*tool, "random-uuid"]).stdout.decode().split()[-1]
         harness.run([*tool, "format", "--standalone", "-t", cluster, "-c", properties])
         self.log = open(self.directory / "log", "wb")
-        self.command = ["java", *options, "-XX:+UseG1GC", "-cp", path, "kafka.Kafka", properties]
-        self.start()
-
-    def start(self):
-        """Start the broker, or start it again with the same ports and data."""
-        self.process = harness.spawn(self.command, stdout=self.log, stderr=self.log, stdin=subprocess.DEVNULL)
-        harness.wait_until(self._answers, 180, "Apache Kafka's first answer")
+        self.process = harness.spawn(["java", *options, "-XX:+UseG1GC", "-cp", path, "kafka.Kafka", properties],
+                                     stdout=self.log, stderr=self.log, stdin=subprocess.DEVNULL)
+        harness.wait_until(self._answers, 60, "Apache Kafka's first answer")
 
     def _answers(self):
         try:
@@ -101,7 +97,6 @@ class Kafka:
 
     bootstrap = harness.Broker.bootstrap
     cpu_seconds = harness.Broker.cpu_seconds
-    kill9 = harness.Broker.kill9
     status_kib = harness.Broker.status_kib
 
     @property

@@ -25,9 +25,8 @@ import sys
 import tempfile
 import time
 
-TESTS = pathlib.Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(TESTS / "wire" / "lib"), str(TESTS / "bench")]
-import broker as kafka
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
+import apache_kafka
 import harness
 import kill9_hashtags
 import kill9_operators as operators
@@ -283,7 +282,7 @@ def test_results_equal_those_of_one_broker() -> None:
         files = make_inputs(pathlib.Path(name))
         calm = undisturbed_results(files)
         jars = os.environ.get("KILL_KAFKA")
-        cluster = kafka.Kafka(jars) if jars else harness.Broker()
+        cluster = apache_kafka.Kafka(jars) if jars else harness.Broker()
         stack.callback(cluster.remove)
         run = disturbed_run(cluster, files, pathlib.Path(name), random.Random(seed))
         crashed = operators.results(cluster, OUTPUTS)
