@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """compare.py - the same stream-processing jobs in Millrace and in Kafka Streams, exactly once.
 
-    MILLRACE_BUILD=build KAFKA_LIBS=LIBS tests/bench/compare/compare.py [--jobs filter,live] [--rounds 3]
+    MILLRACE_BUILD=build KAFKA_LIBS=LIBS tests/bench/compare/compare.py [--jobs filter,live] [--rounds 3] [--cluster]
 
 LIBS is a directory with the jars of pom.xml; without it, only Millrace is measured. Millrace runs the plugins of this
 directory, each in a worker process. Kafka Streams runs Streams.java with Apache Kafka as its broker. Its settings are
@@ -20,6 +20,9 @@ use most of the CPU in the first minute, and none in a long run. Memory is what 
     keys     `count` with a tenth of the keys and with all of them, in Millrace only: CPU per record, once all keys are
              known
 
+With --cluster, `millrace process run -b` takes the place of the Millrace broker: it runs the jobs over stored records
+against the same Apache Kafka as Kafka Streams.
+
 The defaults keep a run short. More records (--records 1000000) give steadier figures, and warm up the JVMs better.
 """
 
@@ -37,7 +40,7 @@ import typing
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "wire" / "lib"))
 import harness
 import timing
-from sides import KafkaStreams, Millrace, Side, Use, cpu_seconds, memory_mib, use
+from sides import KafkaStreams, Millrace, Runner, Side, Use, cpu_seconds, memory_mib, use
 
 JOBS = ["filter", "join", "sessions", "count", "trending"]
 PARTITIONS = 4
@@ -72,9 +75,9 @@ def write_records(directory: pathlib.Path, count: int) -> None:
 
 
 def store(sides: list[Side], topic: str, path: pathlib.Path) -> None:
-    for side in sides:
-        harness.millrace("topics", "create", topic, "-p", str(PARTITIONS), broker=side.broker)
-        harness.millrace("produce", topic, path, "-J", "-q", "-X", f"batch.size={BATCH_SIZE}", broker=side.broker)
+    for broker in {side.broker for side in sides}:
+        harness.millrace("topics", "create", topic, "-p", str(PARTITIONS), broker=broker)
+        harness.millrace("produce", topic, path, "-J", "-q", "-X", f"batch.size={BATCH_SIZE}", broker=broker)
 
 
 # ---- jobs over stored records ------------------------------------------------------------------------------
@@ -129,14 +132,15 @@ def compare_job(sides: list[Side], job: str, rounds: int, skip: int) -> None:
     """Run a job on both sides in turns, compare the results, and print the medians."""
     runs: list[list[Run]] = [[] for _ in sides]
     for number in range(rounds + 1):
-        name, found = f"{job}-{number}", []
+        found = []
         for side, row in zip(sides, runs):
+            name = f"{job}-{number}-{type(side).__name__}"
             row.append(run_job(side, job, name, "clicks", skip))
             side.stop(name)
             if number == 0:
                 found.append(results(side, job, name))
             harness.millrace("topics", "delete", f"{name}-out", broker=side.broker)
-            print(name, type(side).__name__, row[-1], file=sys.stderr)
+            print(name, row[-1], file=sys.stderr)
         if not all(found) or any(rows != found[0] for rows in found):
             sys.exit(f"{job}: the results differ: {len(found[0])} and {len(found[-1])} rows, first "
                      f"{next((pair for pair in zip(*found) if pair[0] != pair[-1]), 'none')}")
@@ -145,7 +149,9 @@ def compare_job(sides: list[Side], job: str, rounds: int, skip: int) -> None:
         print(f"{job:10}{type(side).__name__:14}{1e6 / sum(cpu):12,.0f}{cpu.application:12.2f}{cpu.broker:8.2f}"
               f"{memory.application:12.1f}{memory.broker:8.1f}", flush=True)
     if len(sides) > 1:
-        print(f"{job:10}{'ratio':14}{sum(medians[1].cpu) / sum(medians[0].cpu):12.1f}", flush=True)
+        ours, theirs = medians[0].cpu, medians[1].cpu
+        print(f"{job:10}{'ratio':14}{sum(theirs) / sum(ours):12.1f}{theirs.application / ours.application:12.1f}"
+              f"{theirs.broker / ours.broker:8.1f}", flush=True)
 
 
 # ---- other measurements --------------------------------------------------------------------------------------
@@ -198,22 +204,27 @@ OTHERS = {"live": live, "restart": restart, "keys": keys}
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--jobs", default=",".join([*JOBS, *OTHERS]))
+    parser.add_argument("--jobs")
+    parser.add_argument("--cluster", action="store_true")
     parser.add_argument("--rounds", type=int, default=2)
     parser.add_argument("--records", type=int, default=300000)
     parser.add_argument("--keys", type=int, default=1000000)
     chosen = parser.parse_args()
+    jobs = chosen.jobs.split(",") if chosen.jobs else JOBS if chosen.cluster else [*JOBS, *OTHERS]
+    if chosen.cluster and not (os.environ.get("KAFKA_LIBS") and set(jobs) <= set(JOBS)):
+        parser.error(f"--cluster needs KAFKA_LIBS, and has only the jobs {', '.join(JOBS)}")
     with tempfile.TemporaryDirectory(prefix="compare-") as name:
         directory = pathlib.Path(name)
-        sides: list[Side] = [Millrace()]
+        sides: list[Side] = []
         if os.environ.get("KAFKA_LIBS"):
             sides.append(KafkaStreams(os.environ["KAFKA_LIBS"], directory))
+        sides.insert(0, Runner(sides[0].broker, directory) if chosen.cluster else Millrace())
         write_records(directory, chosen.records)
         store(sides, "clicks", directory / "clicks")
         store(sides, "users", directory / "users")
         print(f"{'':24}{'records per':>12}{'CPU-us per record:':>20}{'memory in MiB:':>20}\n"
               f"{'':24}{'CPU-second':>12}{'application, broker':>20}{'application, broker':>20}")
-        for job in chosen.jobs.split(","):
+        for job in jobs:
             if job in OTHERS:
                 OTHERS[job](sides, chosen, directory)
             else:

@@ -1,10 +1,10 @@
-"""sides.py - Millrace and Kafka Streams for compare.py: start and stop jobs, measure their processes."""
+"""sides.py - Millrace, its runner for clusters, and Kafka Streams for compare.py: start, stop and measure jobs."""
 
 import atexit
-import json
 import pathlib
 import subprocess
 import sys
+import time
 import typing
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -12,6 +12,7 @@ sys.path[:0] = [str(HERE.parent), str(HERE.parents[1] / "wire" / "lib")]
 import broker as kafka
 import harness
 import processors
+import runners
 
 JVM = ["-Xmx512m"]
 
@@ -36,6 +37,8 @@ def children(pid: int) -> list[int]:
 
 def cpu_seconds(pid: int) -> float:
     """Return the CPU time of the threads of a process, without a JVM's compilers."""
+    if pathlib.Path(f"/proc/{pid}/comm").read_text() != "java\n":
+        return time.clock_gettime(~pid << 3 | 2)  # as clock_getcpuclockid; it also counts threads that have ended
     ns = 0
     for thread in pathlib.Path(f"/proc/{pid}/task").iterdir():
         try:
@@ -54,6 +57,21 @@ def memory_mib(pid: int) -> float:
     return 0
 
 
+def plugin_words(job: str, name: str, topic: str) -> tuple[pathlib.Path, list[str]]:
+    """Return the plugin of a job, and the options with which it reads `topic` and writes `name`-out."""
+    plugin, ends = harness.BUILD / "tests" / "bench" / "compare" / f"{job}.so", ("clicks", "out")
+    if job == "trending":
+        plugin, ends = harness.BUILD / "processors" / "hashtags.so", ("posts", "trending")
+    return plugin, ["-c", f"input.{ends[0]}={topic}", "-c", f"output.{ends[1]}={name}-out", "-c", "idle.advance=none",
+                    "-c", "idle.ms=1h"]
+
+
+def group_progress(broker: kafka.Kafka, name: str) -> tuple[int, bool]:
+    """Return the number of records that a consumer group has processed, and whether these are all."""
+    rows = runners.inputs(runners.group(broker, name))
+    return sum(row["committed"] or 0 for row in rows), bool(rows) and all(row["lag"] == 0 for row in rows)
+
+
 class Millrace:
     poll_s = 0.01
 
@@ -62,11 +80,8 @@ class Millrace:
 
     def start(self, job: str, name: str, topic: str) -> None:
         """Run a job that reads `topic` and writes `name`-out."""
-        plugin, ends = harness.BUILD / "tests" / "bench" / "compare" / f"{job}.so", ("clicks", "out")
-        if job == "trending":
-            plugin, ends = harness.BUILD / "processors" / "hashtags.so", ("posts", "trending")
-        processors.load(self.broker, plugin, name, "-c", f"input.{ends[0]}={topic}", "-c",
-                        f"output.{ends[1]}={name}-out", idle_advance="none", idle_ms="1h")
+        plugin, words = plugin_words(job, name, topic)
+        processors.load(self.broker, plugin, name, *words)
 
     def stop(self, name: str) -> None:
         harness.millrace("process", "unload", name, "--forget", broker=self.broker)
@@ -120,9 +135,7 @@ class KafkaStreams:
 
     def progress(self, name: str) -> tuple[int, bool]:
         """Return the number of processed records, and whether these are all."""
-        out = harness.millrace("groups", "describe", name, "--json", broker=self.broker, check=False).stdout
-        rows = json.loads(out)["partitions"] if out else []
-        return sum(row["committed"] or 0 for row in rows), bool(rows) and all(row["lag"] == 0 for row in rows)
+        return group_progress(self.broker, name)
 
     def pids(self) -> tuple[list[int], int]:
         """Return the processes of the application, and that of the broker."""
@@ -135,7 +148,36 @@ class KafkaStreams:
         self.start(job, name, topic)
 
 
-Side = typing.Union[Millrace, KafkaStreams]
+class Runner:
+    """`millrace process run -b` with Apache Kafka as its broker. Like Kafka Streams, it has its state on disk, too."""
+    poll_s = KafkaStreams.poll_s
+
+    def __init__(self, broker: kafka.Kafka, directory: pathlib.Path) -> None:
+        self.broker, self.directory, self.log = broker, directory, directory / "runner.log"
+        self.process: subprocess.Popen | None = None
+
+    def start(self, job: str, name: str, topic: str) -> None:
+        """Run a job that reads `topic` and writes `name`-out."""
+        plugin, words = plugin_words(job, name, topic)
+        self.process = runners.start(self.broker, plugin, self.log, "--name", name, "--state-dir",
+                                     self.directory / name, *words)
+
+    def stop(self, name: str) -> None:
+        self.process.terminate()
+        self.process.wait(harness.WAIT_S)
+        self.process = None
+
+    def progress(self, name: str) -> tuple[int, bool]:
+        """Return the number of processed records, and whether these are all."""
+        runners.assert_runs(self.process, self.log)
+        return group_progress(self.broker, name)
+
+    def pids(self) -> tuple[list[int], int]:
+        """Return the processes of the application, and that of the broker."""
+        return [self.process.pid] if self.process else [], self.broker.pid
+
+
+Side = typing.Union[Millrace, Runner, KafkaStreams]
 
 
 def use(side: Side, measure: typing.Callable[[int], float]) -> Use:
