@@ -55,7 +55,8 @@ static int add_topics(struct mirror *mirror, const struct job *job)
         const struct saved_task *saved = &job->tasks.saved[i];
         any |= job->tasks.encoded[i].len > 0;
         for (size_t j = 0; j < saved->checkpoint.input_count; j++) {
-            topics_add(mirror, saved->inputs[j], TOPIC_OF_JOB);
+            topics_add(mirror, saved->inputs[j],
+                is_internal(saved->inputs[j]) ? TOPIC_REPARTITION : TOPIC_OF_JOB);
             internal |= is_internal(saved->inputs[j]);
         }
         for (size_t j = 0; j < saved->checkpoint.store_count; j++)

@@ -55,6 +55,8 @@ struct mirror_partition {
 enum topic_role {
     TOPIC_NAMED,
     TOPIC_OF_JOB, /* an input or the dead letters */
+    /* The tasks delete the records of these that they no longer need. */
+    TOPIC_REPARTITION,
     TOPIC_CHANGELOG,
 };
 

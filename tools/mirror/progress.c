@@ -145,7 +145,7 @@ static int place_partition(struct mirror *mirror, struct mirror_partition *parti
     partition->target_delivered = partition->target_next;
     /* One offset can be the marker of a transaction. */
     if (partition->map.count && source.low > end.source + 1 &&
-        partition->topic->role != TOPIC_CHANGELOG)
+        partition->topic->role < TOPIC_REPARTITION)
         mirror_note(mirror,
             "%s [%d]: the source has deleted the offsets %lld to %lld before the copy", name,
             (int)partition->index, (long long)end.source, (long long)source.low - 1);

@@ -5,10 +5,12 @@ With MIRROR_KAFKA=DIR, the jars of a whole Apache Kafka, that is the cluster to 
 """
 
 import contextlib
+import http.client
 import json
 import os
 import pathlib
 import signal
+import socket
 import subprocess
 import sys
 import tempfile
@@ -198,6 +200,25 @@ def test_translates_groups_there_and_back() -> None:
         assert contents(here, "t") == contents(there, "t") and next_value(here, "one") == "25"
 
 
+def test_offsets_wait_while_the_group_has_members_at_the_target() -> None:
+    with Broker({"group.initial.rebalance.delay.ms": 0}) as target, Broker() as source:
+        create(target, "other")
+        member = harness.spawn([harness.MILLRACE, "consume", "other", "-g", "g", "-f", "-b", target.bootstrap],
+                               stderr=subprocess.DEVNULL)
+        harness.wait_until(lambda: b"Stable" in harness.millrace("groups", "list", broker=target).stdout.title(),
+                           what="the member")
+        produce(source, "t", numbered(0, 10))
+        commit_at(source, "g", "4")
+        follower = Follower(source, target, "t", "-g", "g")
+        follower.wait_for("group g has members at the target")
+        assert consumers.committed(target, "g", "t", 1) == [-1] and '"equal"' not in follower.text()
+        member.send_signal(signal.SIGINT)
+        member.wait(harness.WAIT_S)
+        follower.wait_for('"equal"')
+        follower.stop()
+        assert next_value(target, "g") == "4"
+
+
 def test_refuses_to_mix_records() -> None:
     with Broker() as source, Broker() as target:
         create(source, "t", "wide", "own")
@@ -284,6 +305,31 @@ def test_a_processor_moves_between_brokers_when_it_has_stopped() -> None:
         assert values(records(here, "trending")) == values(undisturbed("hashtags", "posts", "trending"))
         harness.millrace("process", "unload", "hashtags", "--forget", broker=there)
         assert b"changelog" not in harness.millrace("topics", "list", broker=there).stdout
+
+
+def tasks_request(broker: Broker, body: dict | None = None) -> tuple[int, dict]:
+    """Export the tasks of the processor hashtags, or import `body`."""
+    with contextlib.closing(http.client.HTTPConnection("localhost")) as connection:
+        connection.sock = socket.socket(socket.AF_UNIX)
+        connection.sock.connect(str(broker.socket))
+        connection.request("POST" if body else "GET", "/v1/processors/hashtags/tasks", body and json.dumps(body))
+        response = connection.getresponse()
+        return response.status, json.load(response)
+
+
+def test_a_broker_imports_only_tasks_that_fit() -> None:
+    with Broker() as here, Broker() as there:
+        produce(here, "posts", numbered(0, 5))
+        work_in_broker(here, "hashtags")
+        exported = tasks_request(here)[1]
+        create(there, "posts")
+        assert tasks_request(there, exported) == (400, {"error": "there is no offset 5 in partition 0 of the topic "
+                                                                 "'posts'"})
+        for tasks in ("text", [], [None], [7], ["?"], ["AAAA"], [exported["tasks"][0][:40]], [None] * 1025):
+            assert tasks_request(here, {"tasks": tasks})[0] == 400, tasks
+        assert tasks_request(here) == (200, exported) and tasks_request(there)[1]["tasks"] == []
+        load(here, "hashtags")
+        assert tasks_request(here, exported)[0] == 409
 
 
 @contextlib.contextmanager
