@@ -37,12 +37,13 @@ tools_millrace_main = files('acls.c', 'fatal_signal.c', 'millrace.c', 'process_q
 tools_text_lib = static_library('tools_text',
   'client/input.c', 'client/json_text.c', 'client/line.c', 'client/record.c', 'client/record_format.c',
   'client/text.c', 'console/guard.c', 'console/history.c', 'console/position.c', 'console/post_body.c',
-  'console/url.c', 'console/value.c', 'mirror/copy_map.c',
+  'console/url.c', 'console/value.c', 'mirror/copy_map.c', 'bench/latency.c',
   dependencies: [protocol_dep, jansson_dep])
 tools_text_dep = declare_dependency(link_with: tools_text_lib, dependencies: [tools_dep])
 
 tools_client_dep = declare_dependency(
   dependencies: [tools_text_dep, processors_dep, sql_dep, edit_dep, rdkafka_dep, threads_dep])
+subdir('bench')
 subdir('client')
 subdir('cluster')
 subdir('console')

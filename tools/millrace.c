@@ -18,6 +18,7 @@
 #include "protocol/base/mem.h"
 #include "protocol/base/nearest.h"
 #include "tools/acls.h"
+#include "tools/bench/command.h"
 #include "tools/client_program.h"
 #include "tools/command.h"
 #include "tools/process.h"
@@ -40,6 +41,7 @@ static const char help[] =
     "  cluster               Show brokers, version and state of a cluster.\n"
     "  mirror                Copy topics, group offsets and processors to another cluster.\n"
     "  top                   Show rates, latencies and the busiest topics of a running broker.\n"
+    "  bench                 Measure the throughput and latency of a broker under load.\n"
     "  console               Show topics, records, groups and processors on a web page.\n"
     "  process               Load, list, unload and create stream processors.\n"
     "  storage               Check the data directory of a stopped broker.\n"
@@ -49,16 +51,16 @@ static const char help[] =
     "  --version             Print the version.\n"
     "  --help                Print this text; `millrace COMMAND --help` explains a command.\n"
     "\n"
-    "topics, produce, consume, groups, sql, cluster, mirror and console work with any Kafka\n"
-    "cluster (-b HOST:PORT).\n"
+    "topics, produce, consume, groups, sql, cluster, mirror, bench and console work with any\n"
+    "Kafka cluster (-b HOST:PORT).\n"
     "\n"
     "Exit codes: 0 done, 1 failed, 2 wrong usage, 3 no broker answered, 130 interrupted.\n";
 
 static int unknown_command(const char *word)
 {
     static const char *const names[] = { "serve", "topics", "produce", "consume", "groups",
-        "cluster", "mirror", "sql", "top", "console", "process", "storage", "users", "acls",
-        "--version", "--help" };
+        "cluster", "mirror", "sql", "top", "bench", "console", "process", "storage", "users",
+        "acls", "--version", "--help" };
     struct nearest nearest;
 
     nearest_init(&nearest, word);
@@ -99,9 +101,10 @@ static int run_group(int argc, char **argv)
     return command_main(&root, "millrace", argc, argv);
 }
 
-static int run_top(int argc, char **argv)
+/* Run the command of a table that has only this one. */
+static int run_single(const struct command *commands, int argc, char **argv)
 {
-    static const struct command root = { .synopsis = "COMMAND", .commands = top_commands };
+    const struct command root = { .synopsis = "COMMAND", .commands = commands };
 
     return command_main(&root, "millrace", argc, argv);
 }
@@ -148,7 +151,9 @@ int main(int argc, char **argv)
         if (strcmp(word, group->name) == 0)
             return run_group(argc, argv);
     if (strcmp(word, "top") == 0)
-        return run_top(argc, argv);
+        return run_single(top_commands, argc, argv);
+    if (strcmp(word, "bench") == 0)
+        return run_single(bench_commands, argc, argv);
     if (strcmp(word, "--version") == 0)
         return print_text("millrace " MILLRACE_VERSION "\n");
     if (strcmp(word, "--help") == 0 || strcmp(word, "-h") == 0 || strcmp(word, "help") == 0)

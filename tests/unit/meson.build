@@ -191,6 +191,7 @@ unit_tests = {
   'tools/snapshot': [protocol_dep, xxhash_dep],
   'tools/table': [tools_dep],
   'tools/text': [tools_text_dep],
+  'tools/latency': [tools_text_dep],
   'tools/top': [tools_dep],
   'tools/when': [tools_text_dep],
 }

@@ -1,0 +1,171 @@
+/* Failures, and requests for which the program waits: before and after the load. See bench.h. */
+#include <errno.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "protocol/base/mem.h"
+#include "tools/bench/bench.h"
+
+int64_t bench_clock(clockid_t clock)
+{
+    struct timespec now;
+    return clock_gettime(clock, &now) < 0 ? -1 : now.tv_sec * NS_PER_S + now.tv_nsec;
+}
+
+bool bench_fail(struct bench *bench, int exit_code, const char *format, ...)
+{
+    va_list arguments;
+    if (bench->exit_code)
+        return false;
+    bench->exit_code = exit_code;
+    va_start(arguments, format);
+    (void)vsnprintf(bench->failure, sizeof(bench->failure), format, arguments);
+    va_end(arguments);
+    return false;
+}
+
+bool bench_fail_link(struct bench *bench, const char *address, int error)
+{
+    switch (-error) {
+    case EINTR: return bench_fail(bench, EXIT_INTERRUPTED, "interrupted");
+    case ETIMEDOUT:
+        return bench_fail(bench, EXIT_UNREACHABLE, "%s did not answer within %" PRId64 " s",
+            address, bench->settings->timeout_s);
+    case ENXIO: return bench_fail(bench, EXIT_UNREACHABLE, "cannot find the host of %s", address);
+    case EPROTO:
+    case EBADMSG:
+        return bench_fail(bench, EXIT_FAILED,
+            "%s sent no valid Kafka response; note that bench supports neither TLS nor SASL",
+            address);
+    case EPIPE:
+    case ECONNRESET:
+        return bench_fail(bench, EXIT_FAILED, "%s closed the connection%s", address,
+            bench->start ? ""
+                         : "; it may limit connections, or need TLS or SASL, which bench does not "
+                           "support");
+    case EMFILE:
+    case ENOMEM:
+        return bench_fail(bench, EXIT_FAILED, "connection to %s: %s", address, strerror(-error));
+    default:
+        return bench_fail(
+            bench, EXIT_UNREACHABLE, "cannot reach %s: %s", address, strerror(-error));
+    }
+}
+
+void bench_count_error(struct bench *bench, int16_t code)
+{
+    size_t i = 0;
+    while (i < bench->error_count && bench->errors[i].code != code)
+        i++;
+    if (i == ERROR_CODES_MAX)
+        return; /* the run has failed already */
+    bench->error_count += i == bench->error_count;
+    bench->errors[i].code = code;
+    bench->errors[i].count++;
+}
+
+/* Return the version to use. Apache Kafka has all of them since 2.4. In this version of Produce the
+ * records are the last field, on which producer.c relies. */
+static int16_t version_of(enum api_key key)
+{
+    static const int16_t versions[] = { [API_PRODUCE] = 8,
+        [API_FETCH] = 11,
+        [API_LIST_OFFSETS] = 2,
+        [API_METADATA] = 4,
+        [API_API_VERSIONS] = 0,
+        [API_CREATE_TOPICS] = 4,
+        [API_DELETE_TOPICS] = 3 };
+    CHECK((size_t)key < ARRAY_COUNT(versions));
+    return versions[key];
+}
+
+void call_encode(enum api_key key, uint32_t correlation_id, const void *request, struct out *out)
+{
+    CHECK(request_encode(api_schema_find((int16_t)key), version_of(key), (int32_t)correlation_id,
+              bytes_text("millrace-bench"), request, out) == 0);
+}
+
+int call_decode(struct bench *bench, enum api_key key, uint32_t correlation_id, struct bytes frame,
+    void *response)
+{
+    const struct api_schema *api = api_schema_find((int16_t)key);
+    struct reader reader = reader_of(frame);
+    struct response_header header;
+    arena_reset(&bench->arena);
+    if (response_header_decode(api, version_of(key), &reader, &header) < 0 ||
+        header.correlation_id != (int32_t)correlation_id ||
+        codec_decode(api->response, version_of(key), &reader, &bench->arena, response) < 0)
+        return -EBADMSG;
+    return 0;
+}
+
+/* Wait until the link can go on. Returns 0, -ETIMEDOUT or -EINTR. */
+static int wait_for(struct bench *bench, const struct link *link, int64_t deadline)
+{
+    struct pollfd polls[] = { { link->fd, link_is_sending(link) ? POLLOUT : POLLIN, 0 },
+        { bench->interrupt.fd, POLLIN, 0 } };
+    int64_t left_ms = (deadline - bench_clock(CLOCK_MONOTONIC)) / 1000000;
+    if (left_ms < 0 || poll(polls, ARRAY_COUNT(polls), (int)left_ms) == 0)
+        return -ETIMEDOUT;
+    return polls[1].revents && interrupt_happened(&bench->interrupt) ? -EINTR : 0;
+}
+
+int call(
+    struct bench *bench, struct link *link, enum api_key key, const void *request, void *response)
+{
+    int64_t deadline = bench_clock(CLOCK_MONOTONIC) + bench->settings->timeout_s * NS_PER_S;
+    struct out out = { 0 };
+    struct bytes frame;
+    call_encode(key, 0, request, &out);
+    (void)link_queue(link, bytes_of(out.data, out.len));
+    out_done(&out);
+    while (!link_next(link, &frame)) {
+        int error = wait_for(bench, link, deadline);
+        if (!error)
+            error = link_is_sending(link) ? link_send(link) : link_receive(link);
+        if (error)
+            return error;
+    }
+    return call_decode(bench, key, 0, frame, response);
+}
+
+char *address_split(const char *address, const char **ret_port)
+{
+    const char *colon = strrchr(address, ':');
+    char *end;
+    if (!colon || colon == address || strchr(address, '/') || colon[1] < '0' || colon[1] > '9')
+        return NULL;
+    long port = strtol(colon + 1, &end, 10);
+    if (*end || port < 1 || port > UINT16_MAX)
+        return NULL;
+    size_t brackets = address[0] == '[' && colon[-1] == ']';
+    *ret_port = colon + 1;
+    return mem_strndup(address + brackets, (size_t)(colon - address) - 2 * brackets);
+}
+
+int call_connect(struct bench *bench, struct link *link, const char *address)
+{
+    struct addrinfo hints = { .ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV };
+    struct addrinfo *found = NULL;
+    struct api_versions_request request;
+    struct api_versions_response response;
+    const char *port = NULL;
+    char *host = address_split(address, &port);
+    bool known = host && getaddrinfo(host, port, &hints, &found) == 0;
+    int error = -ENXIO;
+    mem_free(host);
+    if (!known)
+        return error;
+    codec_defaults(&api_versions_request_message, &request);
+    for (const struct addrinfo *one = found; one && error && error != -EINTR; one = one->ai_next) {
+        link_close(link);
+        error = link_open(link, one);
+        if (!error)
+            error = call(bench, link, API_API_VERSIONS, &request, &response);
+    }
+    freeaddrinfo(found);
+    return error;
+}

@@ -1,0 +1,54 @@
+/*
+ * link.h - a non-blocking connection to a broker: a queue of bytes to send, and frames received.
+ *
+ * The functions never wait; the owner watches `fd`. They return 0 or -errno.
+ */
+#ifndef BENCH_LINK_H
+#define BENCH_LINK_H
+
+#include <netdb.h>
+
+#include "protocol/base/bytes.h"
+
+enum { LINK_FRAME_MAX = 256 << 20 };
+
+/* A run of queued bytes: in `shared` or, if that is NULL, in the link's `out`. */
+struct link_piece {
+    const uint8_t *shared;
+    size_t at, len;
+};
+
+struct link {
+    bool open;
+    int fd;
+    struct out out;
+    struct link_piece *pieces;
+    size_t piece_count, piece_capacity, pieces_sent;
+    struct out in;
+    size_t taken; /* bytes of `in` that were returned as frames */
+};
+
+/* Start to connect a zeroed link. A failure may show only when the link sends. */
+int link_open(struct link *link, const struct addrinfo *address) MUST_CHECK;
+/* Close the connection and zero the link. Accepts a zeroed link. */
+void link_close(struct link *link);
+
+/* Queue a copy of `bytes`. Returns the copy, which may be changed until the next call. */
+uint8_t *link_queue(struct link *link, struct bytes bytes);
+/* Queue bytes that stay unchanged until they are sent. Long runs are not copied. */
+void link_queue_shared(struct link *link, struct bytes bytes);
+/* Send as much of the queue as the socket takes. */
+int link_send(struct link *link) MUST_CHECK;
+
+static inline bool link_is_sending(const struct link *link)
+{
+    return link->piece_count > 0;
+}
+
+/* Read once from the socket, after link_next has returned all frames. Returns -ECONNRESET if the
+ * peer has closed the connection, -EPROTO if it sends an impossible frame size. */
+int link_receive(struct link *link) MUST_CHECK;
+/* Take the next whole frame, which is valid until link_receive. Returns false if there is none. */
+bool link_next(struct link *link, struct bytes *ret_frame);
+
+#endif
