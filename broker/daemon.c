@@ -234,6 +234,7 @@ int daemon_run(struct broker_config *config, const char *warnings, struct secure
     raise_limits();
     avoid_core_dumps();
     server_files_share(config, &options.sockets_max);
+    options.file_ranges_max = server_files_for_ranges(options.sockets_max);
     notify_init(
         &daemon->notify, getenv("NOTIFY_SOCKET"), getenv("WATCHDOG_USEC"), getenv("WATCHDOG_PID"));
     int status = server_open(server, &options);

@@ -389,6 +389,7 @@ static int start(struct server *server, const struct server_options *options)
 {
     int status = listeners_bind(
         &server->listeners, server->config, &server->platform, &server->loop, options->sockets_max);
+    server->listeners.file_ranges.count_max = options->file_ranges_max;
     server->platform.disk = options->disk;
     server->own_disk = !options->disk;
     if (!status && !options->disk)

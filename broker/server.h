@@ -64,6 +64,8 @@ struct server_options {
     /* The caller keeps this disk. NULL: the server opens the disk of the configuration. */
     struct disk *disk;
     uint32_t sockets_max; /* open files that sockets may use */
+    /* Open files that responses may use for sendfile. Only for a process that ignores SIGPIPE. */
+    uint32_t file_ranges_max;
 };
 
 /* Time that moves only by server_pass. */

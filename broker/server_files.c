@@ -7,6 +7,7 @@ enum {
     FILES_DEFAULT = 1024, /* limit of open files if getrlimit fails */
     FILES_MAX = 1000000,
     FILES_RESERVED = 256,  /* open files that are neither sockets nor segments */
+    RANGES_MAX = 64,       /* files of responses; a part of FILES_RESERVED */
     SOCKETS_PERCENT = 45,  /* share of sockets in the open files without FILES_RESERVED */
     SEGMENTS_PERCENT = 50, /* share of segments in the open files without FILES_RESERVED */
 };
@@ -24,4 +25,9 @@ void server_files_share(struct broker_config *config, uint32_t *ret_sockets)
     }
     if (getrlimit(RLIMIT_FSIZE, &size) == 0 && size.rlim_cur != RLIM_INFINITY)
         config->file_size_max = size.rlim_cur;
+}
+
+uint32_t server_files_for_ranges(uint32_t sockets)
+{
+    return sockets / 4 < RANGES_MAX ? sockets / 4 : RANGES_MAX;
 }

@@ -7,5 +7,7 @@
 /* Divide the limit of open files between sockets and segments, and note the limit of file sizes:
  * the storage begins a new segment before a file reaches it. */
 void server_files_share(struct broker_config *config, uint32_t *ret_sockets);
+/* Return how many open files responses may have (storage/segment/file_range.h). */
+uint32_t server_files_for_ranges(uint32_t sockets);
 
 #endif

@@ -20,6 +20,7 @@ storage_sources = files(
   'segment/file_cache.c',
   'segment/footer.c',
   'segment/index.c',
+  'segment/file_range.c',
   'segment/scan.c',
   'segment/segment.c',
   'segment/verified_ranges.c',

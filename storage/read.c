@@ -6,7 +6,7 @@
  *  - Otherwise it reads the segment's file. It starts at the segment's hint (the end of the last
  *    read, where a consumer continues) or at a position from the index. If the file is open and its
  *    bytes were verified since the start, log_read first tries to read on the event loop, without
- *    waiting for the disk.
+ *    waiting for the disk. A large result can stay in the file (file_range.h).
  *  - A read job in the worker pool does all work that may take long: read data that is not in the
  *    page cache, open a file, load a footer, build an index, or verify bytes.
  *
@@ -21,6 +21,7 @@
 #include <string.h>
 
 #include "protocol/base/mem.h"
+#include "storage/segment/file_range.h"
 #include "storage/storage_internal.h"
 
 /* ---- where to start in a file ---------------------------------------------------------------- */
@@ -571,7 +572,10 @@ static int log_read_from_segment(
     struct read_limits limits = log_read_limits(read, segment);
     reader.limit = segment_verified_end(segment, location.position);
     int status = segment_reader_locate(&reader, &location, read->offset);
-    if (status == 0)
+    if (status == 0 && read->file_ranges)
+        read->buffer =
+            file_range_create(read->file_ranges, &reader, &segment->index, &location, &limits);
+    if (status == 0 && !read->buffer)
         status = segment_reader_read(
             &reader, &location, &limits, log_read_buffers(storage, read), &read->buffer);
     if (status == -EAGAIN)

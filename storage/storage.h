@@ -33,6 +33,7 @@
 #include "storage/topic_config.h"
 
 struct storage;
+struct file_ranges;
 struct producers;
 struct segment;
 
@@ -473,6 +474,8 @@ struct log_read {
     size_t one_max;
     /* Memory for the result, unless it must be read from disk; NULL: that of the platform. */
     struct buffer_pool *buffers;
+    /* If not NULL, the result may be a range of a file (segment/file_range.h). */
+    struct file_ranges *file_ranges;
     void (*done)(struct log_read *read, int status);
     /* The result, after log_read has returned 0 or `done` was called with status 0. Release it with
      * buffer_unref. NULL: there is no batch below end_offset, or the first one does not fit into

@@ -20,6 +20,7 @@
 #include "broker/network/held_sockets.h"
 #include "broker/request/broker.h"
 #include "broker/request/connection.h"
+#include "storage/segment/file_range.h"
 
 /* The most steps of TLS handshakes on the thread pool; the storage uses its other threads. */
 enum { HANDSHAKES_MAX = 2 };
@@ -62,6 +63,7 @@ struct listeners {
     struct listener *items;
     size_t count;
     uint32_t sockets_max;
+    struct file_ranges file_ranges;   /* records that sockets send from files */
     struct address_count **addresses; /* hash table by client address */
     struct resolved_limit *limits; /* max.connections.per.ip.overrides, with resolved addresses */
     size_t limit_count;

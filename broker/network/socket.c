@@ -17,6 +17,7 @@
 #include <errno.h>
 #include <netinet/tcp.h>
 #include <stdio.h>
+#include <sys/sendfile.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -92,6 +93,27 @@ static void transport_close(struct transport *transport)
 
 /* ---- send and receive ---- */
 
+/* Send the pieces that are in memory, or else the piece that is in a file. Returns the number of
+ * bytes, or -errno. */
+static ssize_t socket_send_pieces(struct socket *socket, struct iovec *iov, int count)
+{
+    bool ends_in_file = !iov[count - 1].iov_base;
+    ssize_t sent;
+    if (ends_in_file && count == 1) {
+        uint64_t position;
+        int file = connection_output_file(socket->connection, &position);
+        off_t at = (off_t)position;
+        sent = sendfile(socket->fd, file, &at, iov[0].iov_len);
+        if (sent == 0)
+            return -EIO; /* another program has truncated the file */
+    } else {
+        struct msghdr message = { .msg_iov = iov, .msg_iovlen = (size_t)count - ends_in_file };
+        sent = sendmsg(
+            socket->fd, &message, MSG_NOSIGNAL | MSG_DONTWAIT | (ends_in_file ? MSG_MORE : 0));
+    }
+    return sent < 0 ? -errno : sent;
+}
+
 /* Send until the kernel's buffer is full or the budget is used up. Returns 1 if all output was
  * sent, 0 if some is left, or -errno if the connection must be closed. */
 static int socket_send_all(struct socket *socket)
@@ -106,10 +128,9 @@ static int socket_send_all(struct socket *socket)
             return 1;
         if (budget == 0)
             return 0;
-        struct msghdr message = { .msg_iov = iov, .msg_iovlen = (size_t)count };
-        ssize_t sent = sendmsg(socket->fd, &message, MSG_NOSIGNAL | MSG_DONTWAIT);
+        ssize_t sent = socket_send_pieces(socket, iov, count);
         if (sent < 0)
-            return errno == EAGAIN || errno == EINTR ? 0 : -errno;
+            return sent == -EAGAIN || sent == -EINTR ? 0 : (int)sent;
         budget -= (size_t)sent < budget ? (size_t)sent : budget;
         connection_sent(socket->connection, (size_t)sent);
     }
@@ -278,6 +299,8 @@ int socket_open(int fd, struct listener *listener, struct address_count *address
     socket->transport = (struct transport){
         .wants_output = transport_wants_output, .pause = transport_pause, .close = transport_close
     };
+    if (!listener->tls)
+        socket->transport.file_ranges = &owner->file_ranges;
     list_append(&owner->sockets, &socket->link);
     list_init(&socket->dirty_link);
     socket->connection = connection_create(

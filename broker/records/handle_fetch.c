@@ -59,10 +59,12 @@
 #include "broker/request/access.h"
 #include "broker/request/api.h"
 #include "broker/request/broker.h"
+#include "broker/request/connection.h"
 #include "broker/request/memory.h"
 #include "broker/request/response.h"
 #include "protocol/batch.h"
 #include "protocol/messages.h"
+#include "storage/segment/file_range.h"
 
 /* Size in bytes. If the first batch of a response is at most this large, it is returned even if it
  * exceeds the limits of the fetch. A larger first batch is read only when the response memory has
@@ -433,9 +435,12 @@ static bool fetch_add_aborted(void *context, const struct aborted_transaction *a
 }
 
 /* Returns the offset after the last record of a buffer of whole batches. */
-static int64_t fetch_buffer_end(const struct buffer *buffer)
+static int64_t fetch_buffer_end(struct buffer *buffer)
 {
+    const struct file_range *range = file_range_of(buffer);
     int64_t end = 0;
+    if (range)
+        return range->end_offset;
     (void)batch_run_end(bytes_of(buffer->data, buffer->len), &end);
     return end;
 }
@@ -642,7 +647,7 @@ static void fetch_store_read(struct fetch_part *part, int status)
     } else if (buffer) {
         part->buffer = buffer;
         part->state = PART_READ;
-        part->row->records = (struct records){ .data = buffer->data, .len = buffer->len };
+        part->row->records = (struct records){ buffer->data, buffer->len, file_range_of(buffer) };
         fetch->total += buffer->len;
         broker_records_take(fetch->request->broker, buffer->capacity);
     } else if (!part->read.at_least_one) {
@@ -720,7 +725,7 @@ static void fetch_read_oversized(struct fetch_part *part, int64_t end)
 }
 
 /* The limits of the next read, in bytes. */
-struct read_limits {
+struct budget_limits {
     size_t request;      /* bytes that the limit of the whole response still allows */
     size_t partition;    /* partition_max_bytes */
     size_t memory;       /* free response memory */
@@ -737,7 +742,7 @@ struct read_budget {
 /* Returns how many bytes the next read may return. `first`: this round has no batch yet, and no
  * running read will return one. Then only a lack of memory can prevent the read, even if its first
  * batch exceeds the other limits. */
-static struct read_budget fetch_read_budget(const struct read_limits *limits, bool first)
+static struct read_budget fetch_read_budget(const struct budget_limits *limits, bool first)
 {
     struct read_budget budget = { .short_of_memory = first && limits->memory == 0 };
     size_t memory = budget.short_of_memory ? limits->small_memory : limits->memory;
@@ -748,13 +753,13 @@ static struct read_budget fetch_read_budget(const struct read_limits *limits, bo
     return budget;
 }
 
-static struct read_limits fetch_read_limits(const struct fetch_part *part)
+static struct budget_limits fetch_budget_limits(const struct fetch_part *part)
 {
     const struct fetch *fetch = part->fetch;
     struct broker *broker = fetch->request->broker;
     int32_t partition = part->asked->partition_max_bytes;
     size_t used = fetch->total + fetch->reserved;
-    return (struct read_limits){
+    return (struct budget_limits){
         .request = used < fetch->limit ? fetch->limit - used : 0,
         .partition = partition > 0 ? (size_t)partition : 0,
         .memory = broker_response_room(broker),
@@ -783,7 +788,7 @@ static bool fetch_read_part(struct fetch_part *part)
         fetch_read_oversized(part, end);
         return true;
     }
-    struct read_limits limits = fetch_read_limits(part);
+    struct budget_limits limits = fetch_budget_limits(part);
     struct read_budget budget = fetch_read_budget(&limits, !fetch->has_batch);
     fetch->short_of_memory |= budget.short_of_memory;
     if (!budget.can_read) {
@@ -799,6 +804,7 @@ static bool fetch_read_part(struct fetch_part *part)
         .max_bytes = budget.max_bytes,
         .at_least_one = budget.at_least_one,
         .one_max = BATCH_READ_MAX,
+        .file_ranges = connection_file_ranges(fetch->request->connection),
         .done = fetch_read_done };
     fetch_start_read(part);
     return true;

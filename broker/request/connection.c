@@ -36,6 +36,7 @@
 #include "protocol/base/mem.h"
 #include "protocol/header.h"
 #include "protocol/messages.h"
+#include "storage/segment/file_range.h"
 
 #define USER_TYPE "User:" /* the type of all principals */
 
@@ -571,6 +572,10 @@ int connection_output(struct connection *connection, struct iovec *iov, int iov_
             at = end;
         } else if (next < externals->count) {
             const struct records *records = &externals->items[next++].records;
+            if (!records->data) {
+                iov[count++] = (struct iovec){ NULL, records->len - skip };
+                break;
+            }
             /* struct iovec has a pointer without const. Removing the const is safe, because sending
              * does not change the bytes. */
             union {
@@ -584,6 +589,20 @@ int connection_output(struct connection *connection, struct iovec *iov, int iov_
         }
     }
     return count;
+}
+
+int connection_output_file(const struct connection *connection, uint64_t *ret_position)
+{
+    const struct external *next = &connection->externals.items[connection->external_next];
+    const struct file_range *range = next->records.source;
+    CHECK(range && next->position == connection->output_sent);
+    *ret_position = range->position + connection->external_sent;
+    return range->fd;
+}
+
+struct file_ranges *connection_file_ranges(const struct connection *connection)
+{
+    return connection->transport->file_ranges;
 }
 
 static void release_sent(struct connection *connection)

@@ -21,6 +21,8 @@
 
 #include "broker/request/request.h"
 
+struct file_ranges;
+
 /* The name of a client that has neither logged in nor shown a certificate. */
 #define CONNECTION_ANONYMOUS "ANONYMOUS"
 
@@ -38,6 +40,8 @@ struct transport {
     void (*pause)(struct transport *transport, bool paused); /* stop or continue reading */
     /* Close the socket now and call connection_destroy. Called from broker_turn only. */
     void (*close)(struct transport *transport);
+    /* NULL: the transport can only send bytes that are in memory. */
+    struct file_ranges *file_ranges;
 };
 
 /* The address that responses advertise to clients of one listener. */
@@ -77,8 +81,13 @@ int connection_input(
     struct connection *connection, const void *data, size_t len, size_t *ret_taken) MUST_CHECK;
 
 /* List the next bytes to send as at most iov_max pieces, valid until connection_sent. Returns the
- * number of pieces; 0: there is nothing to send. */
+ * number of pieces; 0: there is nothing to send. If the transport has `file_ranges`, the last piece
+ * can be in a file. Then its iov_base is NULL. */
 int connection_output(struct connection *connection, struct iovec *iov, int iov_max);
+/* Return the file descriptor and the position of the first piece, which must be in a file. */
+int connection_output_file(const struct connection *connection, uint64_t *ret_position);
+/* Return `file_ranges` of the transport. */
+struct file_ranges *connection_file_ranges(const struct connection *connection);
 /* Remove the first `len` bytes of the output, because the socket has sent them. */
 void connection_sent(struct connection *connection, size_t len);
 /* Return whether there is no request in flight and no byte to send. */

@@ -74,6 +74,7 @@ static struct buffer *buffer_allocate(
     buffer->capacity = capacity;
     buffer->size_class = size_class;
     buffer->pool = pool;
+    buffer->destroy = NULL;
     return buffer;
 }
 
@@ -155,6 +156,10 @@ void buffer_unref(struct buffer *buffer)
     CHECK(buffer->references > 0);
     if (--buffer->references > 0)
         return;
+    if (buffer->destroy) {
+        buffer->destroy(buffer);
+        return;
+    }
     struct buffer_pool *pool = buffer->pool;
     if (pool)
         pool->out -= buffer->capacity;

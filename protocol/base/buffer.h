@@ -30,6 +30,8 @@ struct buffer {
         struct buffer *next; /* in a list of free buffers */
     };
     uint8_t *data;
+    /* Frees a buffer that is part of a larger struct; NULL for the buffers of this file. */
+    void (*destroy)(struct buffer *buffer);
 };
 
 enum { BUFFER_CLASS_COUNT = 14 }; /* capacities 4 KiB << class, up to 32 MiB */

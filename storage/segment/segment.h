@@ -21,6 +21,7 @@
  * The other files of this folder work on one segment, too:
  *   index.h            finds the position of an offset or a timestamp
  *   scan.h             reads batches from the file
+ *   file_range.h       leaves batches in the file, for sendfile
  *   footer.h           stores index and checksums of a sealed segment beside its file
  *   verify.h           checks that the file contains what was written
  *   verified_ranges.h  remembers which bytes were checked, and which are damaged

@@ -49,6 +49,7 @@ unit_tests = {
   'storage/cleaner_filter': [storage_dep],
   'storage/compaction': [storage_test_dep],
   'storage/disk': [sim_dep, uring_dep, wrapped_dep],
+  'storage/file_range': [storage_test_dep],
   'storage/footer': [storage_test_dep],
   'storage/log': [storage_test_dep],
   'storage/offset_map': [storage_dep],

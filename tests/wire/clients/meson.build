@@ -24,6 +24,7 @@ client_tests = {
   'console_page': 300,
   'consumer_groups': 600,
   'delegation_tokens': 300,
+  'file_ranges': 120,
   'groups': 600,
   'hidden_secrets': 300,
   'image': 300,
