@@ -10,6 +10,7 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <netdb.h>
+#include <netinet/tcp.h>
 #include <stdio.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -54,6 +55,12 @@ static struct in6_addr address_key(const struct sockaddr_storage *address)
     key.s6_addr[10] = key.s6_addr[11] = 0xff;
     memcpy(&key.s6_addr[12], &in->sin_addr, 4);
     return key;
+}
+
+static bool address_is_loopback(const struct sockaddr_storage *address)
+{
+    struct in6_addr key = address_key(address);
+    return IN6_IS_ADDR_LOOPBACK(&key) || (IN6_IS_ADDR_V4MAPPED(&key) && key.s6_addr[12] == 127);
 }
 
 static size_t address_bucket(const struct in6_addr *address)
@@ -310,6 +317,10 @@ static int bind_one(int fd, const struct broker_config *config, const struct add
         setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &config->socket_receive_buffer_bytes,
             sizeof(config->socket_receive_buffer_bytes)))
         return -errno;
+    /* Loopback has no congestion. If the system's default is BBR, its pacing only costs timers. The
+     * connections inherit Reno, which every process may choose. An error is harmless. */
+    if (address_is_loopback(&address))
+        (void)setsockopt(fd, IPPROTO_TCP, TCP_CONGESTION, "reno", sizeof("reno"));
     return bind(fd, (struct sockaddr *)&address, info->ai_addrlen) ? -errno : 0;
 }
 
@@ -458,9 +469,7 @@ static bool beyond_loopback(const struct listener *listener)
         socklen_t len = sizeof(own);
         if (getsockname(listener->ports[i].fd, (struct sockaddr *)&own, &len))
             continue;
-        struct in6_addr key = address_key(&own);
-        bool mapped_loopback = IN6_IS_ADDR_V4MAPPED(&key) && key.s6_addr[12] == 127;
-        if (!IN6_IS_ADDR_LOOPBACK(&key) && !mapped_loopback)
+        if (!address_is_loopback(&own))
             return true;
     }
     return false;
