@@ -278,13 +278,15 @@ def disturbed_run(cluster, files: dict[str, pathlib.Path], directory: pathlib.Pa
 def test_results_equal_those_of_one_broker() -> None:
     seed = int(os.environ.get("KILL_SEED", random.SystemRandom().randrange(1 << 32)))
     print(f"# seed {seed}", flush=True)
-    with tempfile.TemporaryDirectory(prefix="millrace-cluster-") as name, contextlib.ExitStack() as stack:
-        files = make_inputs(pathlib.Path(name))
+    directory = pathlib.Path(tempfile.mkdtemp(prefix="millrace-cluster-"))
+    print(f"# after a failure, inputs, logs, state and the data of the cluster stay in {directory}", flush=True)
+    with contextlib.ExitStack() as stack:
+        files = make_inputs(directory)
         calm = undisturbed_results(files)
         jars = os.environ.get("KILL_KAFKA")
-        cluster = apache_kafka.Kafka(jars) if jars else harness.Broker()
+        cluster = apache_kafka.Kafka(jars, directory) if jars else harness.Broker(directory=directory)
         stack.callback(cluster.remove)
-        run = disturbed_run(cluster, files, pathlib.Path(name), random.Random(seed))
+        run = disturbed_run(cluster, files, directory, random.Random(seed))
         crashed = operators.results(cluster, OUTPUTS)
     times = sorted(run.takeovers_s)
     print(f"# {RECORDS} records, {ROUNDS} kills of copies, {BROKER_ROUNDS} of the broker; in {run.faults_during_work} "
@@ -297,6 +299,7 @@ def test_results_equal_those_of_one_broker() -> None:
     assert run.faults_during_work > run.faults // 4, "too few faults fell into the work: raise KILL_RECORDS"
     if not harness.is_busy():
         assert statistics.median(times) <= TAKEOVER_GOAL_S, times
+    shutil.rmtree(directory)
 
 
 if __name__ == "__main__":

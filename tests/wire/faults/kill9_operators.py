@@ -73,10 +73,14 @@ def results(broker: harness.Broker, outputs: dict = OUTPUTS) -> dict[str, dict[b
 
 
 def assert_equal(calm: dict[str, dict[bytes, str]], crashed: dict[str, dict[bytes, str]], seed: int) -> None:
+    problems = []
     for topic, keys in calm.items():
         assert keys, f"{topic} is empty"
         different = [key for key in keys.keys() | crashed[topic].keys() if keys.get(key) != crashed[topic].get(key)]
-        assert not different, f"seed {seed}: {topic}: {len(different)} keys differ, the first is {different[0]!r}"
+        if different:
+            problems.append(f"{topic}: {len(different)} keys differ, {len(keys.keys() - crashed[topic].keys())} of "
+                            f"them are missing, for example {different[:5]}")
+    assert not problems, f"seed {seed}: " + "; ".join(problems)
 
 
 def is_done(broker: harness.Broker, count: int = len(MODULES) + 1) -> bool:

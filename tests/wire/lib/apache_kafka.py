@@ -7,9 +7,7 @@ for ever. So the controller has a process of its own here, and a killed broker s
 """
 
 import pathlib
-import shutil
 import subprocess
-import tempfile
 import time
 
 import harness
@@ -30,10 +28,10 @@ CLUSTER_ID = "bWlsbHJhY2UtdGVzdHMtMQ"
 
 
 class Kafka:
-    """The two processes. `libs` is a directory with all jars of Kafka."""
+    """The two processes, with their files in `directory`. `libs` is a directory with all jars of Kafka."""
 
-    def __init__(self, libs: str) -> None:
-        self.directory = pathlib.Path(tempfile.mkdtemp(prefix="millrace-kafka-"))
+    def __init__(self, libs: str, directory: pathlib.Path) -> None:
+        self.directory = directory
         self.java = ["java", "-XX:+UseSerialGC", "-Xmx1G", "-cp", f"{pathlib.Path(libs).resolve()}/*"]
         self.host, self.port, self.controller_port = "127.0.0.1", harness.free_port(), harness.free_port()
         self.bootstrap = f"{self.host}:{self.port}"
@@ -66,4 +64,3 @@ class Kafka:
     def remove(self) -> None:
         harness.kill(self.broker)
         harness.kill(self.controller)
-        shutil.rmtree(self.directory, ignore_errors=True)
