@@ -116,8 +116,9 @@ static void link_open(
     cr_assert(SSL_CTX_use_PrivateKey(link->client_context, files->key));
     for (int i = 0; i < certificates; i++)
         cr_assert(SSL_CTX_add1_chain_cert(link->client_context, files->certificate));
-    if (files->groups)
-        cr_assert(SSL_CTX_set1_groups_list(link->client_context, files->groups));
+    char *groups = files->groups ? mem_strdup(files->groups) : NULL; /* the macro drops const */
+    cr_assert(!groups || SSL_CTX_set1_groups_list(link->client_context, groups));
+    mem_free(groups);
     link->client = SSL_new(link->client_context);
     SSL_set_bio(link->client, BIO_new(BIO_s_mem()), BIO_new(BIO_s_mem()));
     SSL_set_connect_state(link->client);
