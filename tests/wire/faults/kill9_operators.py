@@ -118,7 +118,7 @@ def run_once(files: dict[str, pathlib.Path], rounds: int, seed: int) -> tuple[di
             # Without idle.advance, the end of the input decides which windows close, not the time of the test.
             harness.millrace("process", "load", plugin, "-c", "idle.ms=1s", "-c", "idle.advance=none", broker=broker)
         for _ in range(rounds):
-            time.sleep(dice.uniform(0.02, 0.4))
+            time.sleep(dice.uniform(0.02, 0.4) if inside else 0)  # a fast machine is done after 0.4 s
             inside += not is_done(broker)
             kill_something(broker, dice)
         harness.wait_until(lambda: is_done(broker), DONE_S, "the end of the records", every_s=0.2)
