@@ -24,6 +24,7 @@ import subprocess
 import sys
 import tempfile
 import time
+import typing
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 import apache_kafka
@@ -97,24 +98,36 @@ class Feed:
 
     def __init__(self, cluster, files: dict[str, pathlib.Path], pieces: int, stack: contextlib.ExitStack) -> None:
         self.lines = RECORDS // len(INPUTS) // pieces
-        self.producers = []
-        for topic, path in files.items():
-            process = harness.spawn([harness.MILLRACE, "produce", topic, "-J", "-q", "-i", "--timeout", ROUND_S, "-b",
-                                     cluster.bootstrap], stdin=subprocess.PIPE)
-            stack.callback(harness.kill, process)
-            self.producers.append((stack.enter_context(open(path, "rb")), process))
+        self.cluster, self.stack = cluster, stack
+        self.files = {topic: stack.enter_context(open(path, "rb")) for topic, path in files.items()}
+        self.producers: dict[str, subprocess.Popen] = {}
+
+    def producer(self, topic: str) -> typing.IO[bytes]:
+        """Return the standard input of a topic's producer, which is started if it does not run."""
+        if topic not in self.producers:
+            self.producers[topic] = harness.spawn([harness.MILLRACE, "produce", topic, "-J", "-q", "-i", "--timeout",
+                                                   ROUND_S, "-b", self.cluster.bootstrap], stdin=subprocess.PIPE)
+            self.stack.callback(harness.kill, self.producers[topic])
+        return self.producers[topic].stdin
 
     def send(self, pieces: int, pause_s: float = 0) -> None:
         for _ in range(pieces):
             time.sleep(pause_s)
-            for file, process in self.producers:
-                process.stdin.writelines(itertools.islice(file, self.lines))
-                process.stdin.flush()
+            for topic, file in self.files.items():
+                self.producer(topic).writelines(itertools.islice(file, self.lines))
+                self.producer(topic).flush()
+
+    def wait_for_acknowledgements(self) -> None:
+        for process in self.producers.values():
+            process.stdin.close()
+        for process in self.producers.values():
+            assert process.wait(ROUND_S) == 0, f"{process.args}: exit code {process.returncode}"
+        self.producers = {}
 
     def finish(self) -> None:
-        for file, process in self.producers:
-            process.communicate(file.read(), ROUND_S)
-            assert process.returncode == 0, f"{process.args}: exit code {process.returncode}"
+        for topic, file in self.files.items():
+            self.producer(topic).write(file.read())
+        self.wait_for_acknowledgements()
 
 
 class Copy:
@@ -236,9 +249,14 @@ class Run:
         copy.send_signal(signal.SIGCONT)
 
     def kill_broker(self) -> None:
+        """Kill the broker while the copies process records, but not while the feed waits for a response.
+
+        At a start, Apache Kafka forgets the producers whose last record has a timestamp older than
+        producer.id.expiration.ms, unless they are in a transaction. It would store a repeated batch of the feed twice.
+        """
         before = self.dice.randrange(PIECES // 4, PIECES * 3 // 4)
         self.feed.send(before, PIECE_S)
-        time.sleep(self.dice.uniform(0, PIECE_S))
+        self.feed.wait_for_acknowledgements()
         self.cluster.kill9()
         self.cluster.start()
         self.feed.send(PIECES - before)
