@@ -34,16 +34,29 @@ void attempt_wait(struct attempt *attempt, int64_t until_ns)
         (void)eventfd_read(wake.fd, &ignored);
 }
 
+void attempt_log_wait(
+    const struct attempt *attempt, int64_t *next_ns, const char *what, rd_kafka_resp_err_t error)
+{
+    int64_t now = job_now_ns();
+    if (now < *next_ns)
+        return;
+    if (*next_ns)
+        job_log(LOG_WARNING, "%s: task %d is still waiting for %s: %s", attempt->processor->name,
+            attempt->worker->index, what, rd_kafka_err2str(error));
+    *next_ns = clock_after_ms(now, WORKER_WARN_MS);
+}
+
 int attempt_range(struct attempt *attempt, const char *topic, int32_t partition, int64_t *ret_low,
     int64_t *ret_high)
 {
-    while (!attempt_must_stop(attempt)) {
+    for (int64_t warn_ns = 0; !attempt_must_stop(attempt);) {
         rd_kafka_resp_err_t error = rd_kafka_query_watermark_offsets(
             attempt->consumer.rk, topic, partition, ret_low, ret_high, WORKER_CALL_MS);
         if (!error && *ret_low >= 0 && *ret_high >= 0)
             return 0;
         if (client_error_is_permanent(error))
             return attempt_error(attempt, topic, error);
+        attempt_log_wait(attempt, &warn_ns, topic, error);
         (void)rd_kafka_poll(attempt->consumer.rk, WORKER_POLL_MS);
     }
     return -ECANCELED;

@@ -139,7 +139,7 @@ static int read_offsets(struct attempt *attempt, rd_kafka_topic_partition_list_t
     for (size_t i = 0; i < attempt->own.task->input_count; i++)
         (void)rd_kafka_topic_partition_list_add(
             offsets, attempt->own.feeds[i].topic, attempt->own.feeds[i].partition);
-    while (offsets->cnt && !attempt_must_stop(attempt)) {
+    for (int64_t warn_ns = 0; offsets->cnt && !attempt_must_stop(attempt);) {
         rd_kafka_resp_err_t error =
             rd_kafka_committed(attempt->consumer.rk, offsets, WORKER_CALL_MS);
         for (int i = 0; !error && i < offsets->cnt; i++)
@@ -148,6 +148,8 @@ static int read_offsets(struct attempt *attempt, rd_kafka_topic_partition_list_t
             return 0;
         if (client_error_is_permanent(error))
             return attempt_error(attempt, "reading the offsets of the group", error);
+        attempt_log_wait(attempt, &warn_ns,
+            "the offsets of its group, which an open transaction can block", error);
         (void)rd_kafka_poll(attempt->consumer.rk, WORKER_POLL_MS);
     }
     return offsets->cnt ? -ECANCELED : 0;

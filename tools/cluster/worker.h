@@ -31,6 +31,7 @@ enum {
     WORKER_CALL_MS = 1000, /* how long a call of librdkafka blocks before it is repeated */
     WORKER_STOP_MS = 5000, /* how long a worker that must stop tries to commit */
     WORKER_POLL_MS = 100,
+    WORKER_WARN_MS = 30000,
     /* What librdkafka fetches ahead for each partition. */
     WORKER_QUEUE_RECORDS = 100000,
     WORKER_QUEUES_BYTES = 64 << 20, /* for all of them */
@@ -123,6 +124,10 @@ static inline bool attempt_must_stop(const struct attempt *attempt)
 }
 /* Wait until records arrive, the worker must stop, or `until_ns`; at most WORKER_POLL_MS. */
 void attempt_wait(struct attempt *attempt, int64_t until_ns);
+/* Log a warning in each WORKER_WARN_MS in which a request fails again and again. *next_ns is 0 at
+ * its first failure. */
+void attempt_log_wait(
+    const struct attempt *attempt, int64_t *next_ns, const char *what, rd_kafka_resp_err_t error);
 /* Ask for the offsets of the first record, and after the last committed one. */
 int attempt_range(struct attempt *attempt, const char *topic, int32_t partition, int64_t *ret_low,
     int64_t *ret_high) MUST_CHECK;
