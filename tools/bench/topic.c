@@ -9,14 +9,17 @@
 /* The steps in this file return 0, one of Kafka's error codes, or FAILED after bench_fail. */
 enum { FAILED = INT16_MIN, RETRY_MS = 50, EARLIEST = -2, LATEST = -1 };
 
-/* Send one request on a new connection. The response's strings are valid until link_close. */
+/* Connect if necessary, and send a request. The response's strings point into the link. */
 static int call_at(struct bench *bench, struct link *link, const char *address, enum api_key key,
     const void *request, void *response)
 {
     int error = link->open ? 0 : call_connect(bench, link, address);
     if (!error)
         error = call(bench, link, key, request, response);
-    return error && !bench_fail_link(bench, address, error) ? FAILED : 0;
+    if (!error)
+        return 0;
+    (void)bench_fail_link(bench, address, error);
+    return FAILED;
 }
 
 /* Connect to the first of the bootstrap addresses that answers. */
