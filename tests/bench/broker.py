@@ -71,12 +71,13 @@ def listeners(port: int, tls_port: int | None) -> str:
 class Kafka:
     """Apache Kafka, one KRaft node. With `tls` it also listens on tls_port."""
 
-    def __init__(self, libs, options=("-Xms1G", "-Xmx1G"), tls: Tls | None = None):
+    def __init__(self, libs, options=("-Xms1G", "-Xmx1G"), tls: Tls | None = None, settings: dict | None = None):
         self.directory = pathlib.Path(tempfile.mkdtemp(prefix="bench-kafka-"))
         self.host, self.port, controller = "127.0.0.1", harness.free_port(), harness.free_port()
         properties = self.directory / "server.properties"
         self.tls_port = harness.free_port() if tls else None
-        lines = [f"{key}={value}\n" for key, value in tls.broker_settings.items()] if tls else []
+        more = (settings or {}) | (tls.broker_settings if tls else {})
+        lines = [f"{key}={value}\n" for key, value in more.items()]
         properties.write_text(KAFKA_PROPERTIES.format(listeners=listeners(self.port, self.tls_port),
                                                       controller=controller, data=self.directory / "data")
                               + "".join(lines))
@@ -108,10 +109,10 @@ class Kafka:
         shutil.rmtree(self.directory, ignore_errors=True)
 
 
-def millrace(durability: str, tls: Tls | None) -> harness.Broker:
+def millrace(durability: str, tls: Tls | None, more: dict | None = None) -> harness.Broker:
     """Start Millrace. With `tls` it also listens on tls_port."""
     port, tls_port = harness.free_port(), harness.free_port() if tls else None
-    settings = {"durability": durability, "listeners": listeners(port, tls_port)}
+    settings = {"durability": durability, "listeners": listeners(port, tls_port)} | (more or {})
     broker = harness.Broker(settings | (tls.broker_settings if tls else {}), port=port)
     broker.tls_port = tls_port
     return broker
