@@ -13,7 +13,7 @@ Both brokers keep their data in TMPDIR. The exit code is 1 if a measurement or a
     scale         CPU per record with ten times the bytes, partitions and connections
     jobs          compare.py: processing jobs beside Kafka Streams
 
-All parts together take about five minutes. --full takes the sizes in brackets, two hours and 25 GB of disk.
+All parts together take about five minutes. --full takes the sizes in brackets, over two hours and 25 GB of disk.
 """
 
 import argparse
