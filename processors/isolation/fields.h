@@ -41,7 +41,8 @@ static inline void field_put64(struct out *out, int64_t v)
 static inline void field_put_bytes(struct out *out, struct bytes run)
 {
     field_put32(out, run.data ? (uint32_t)run.len : UINT32_MAX);
-    out_bytes(out, run.data, run.len);
+    if (run.data)
+        out_bytes(out, run.data, run.len);
 }
 static inline void field_put_text(struct out *out, const char *text)
 {

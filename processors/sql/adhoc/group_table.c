@@ -61,6 +61,7 @@ void group_table_done(struct group_table *table)
 /* Add a block with room for a group of `size` bytes. */
 static struct group_block *add_block(struct group_table *table, size_t size)
 {
+    CHECK(table->blocks || !table->block_count);
     size_t before = table->block_count ? table->blocks[table->block_count - 1].size : 0;
     size_t want = before ? 2 * (before + CACHE_LINE) : BLOCK_MIN;
     want = (want < BLOCK_MAX ? want : BLOCK_MAX) - CACHE_LINE;
