@@ -24,6 +24,8 @@
  *   - max_bytes, fetch.max.bytes and the broker's memory for responses limit the whole response,
  *     partition_max_bytes limits each partition. The first partition with records returns at least
  *     one whole batch, however large.
+ *   - After MISSES_MAX partitions whose next batch did not fit into the rest of the response, no
+ *     more are tried, if min_bytes are read. Otherwise a fetch would read from every partition.
  *   - Records that are not in memory are read from disk ("cold reads"), several at a time. Each
  *     cold read reserves the bytes that it may return until it is done. If nothing was read in the
  *     end, the partitions that had no room within the limits are tried again.
@@ -70,6 +72,7 @@
  * exceeds the limits of the fetch. A larger first batch is read only when the response memory has
  * room for it. */
 enum { BATCH_READ_MAX = 4 << 20 };
+enum { MISSES_MAX = 16 };
 
 enum part_state {
     PART_UNREAD,    /* not read yet, or there are no records to read */
@@ -112,6 +115,7 @@ struct fetch {
     size_t next;                   /* index of the next part to read */
     size_t limit, total, reserved; /* bytes: maximum, read, reserved for reads from disk */
     size_t reading;                /* number of running reads from disk */
+    size_t misses;                 /* reads whose batch did not fit into the rest of the limit */
     bool has_batch;                /* a finished or running read returns at least one batch */
     bool respond_now;              /* a row has an error or a diverging epoch */
     bool short_of_memory;          /* response memory was too low to read as much as allowed */
@@ -272,7 +276,7 @@ static void fetch_start_round(struct fetch *fetch)
     if (limit > quota_limit)
         limit = quota_limit;
     fetch->limit = (size_t)limit;
-    fetch->total = fetch->reserved = fetch->next = 0;
+    fetch->total = fetch->reserved = fetch->next = fetch->misses = 0;
     fetch->has_batch = fetch->respond_now = fetch->short_of_memory = false;
     fetch->memory_waiter.size = 0;
     for (size_t i = 0; i < fetch->part_count; i++) {
@@ -652,6 +656,7 @@ static void fetch_store_read(struct fetch_part *part, int status)
         broker_records_take(fetch->request->broker, buffer->capacity);
     } else if (!part->read.at_least_one) {
         part->state = PART_SKIPPED;
+        fetch->misses += (int64_t)part->read.max_bytes < part->asked->partition_max_bytes;
     }
 }
 
@@ -786,6 +791,11 @@ static bool fetch_read_part(struct fetch_part *part)
         return true;
     if (part->oversized_bytes > 0 && !fetch->has_batch) {
         fetch_read_oversized(part, end);
+        return true;
+    }
+    if (fetch->misses >= MISSES_MAX && fetch->total > 0 &&
+        fetch->total >= fetch_wanted_bytes(fetch)) {
+        part->state = PART_SKIPPED;
         return true;
     }
     struct budget_limits limits = fetch_budget_limits(part);

@@ -340,6 +340,27 @@ TEST(handle_fetch, partition_max_bytes_and_max_bytes_are_kept)
     memory_broker_close(&server);
 }
 
+TEST(handle_fetch, a_nearly_full_response_does_not_try_all_partitions)
+{
+    struct memory_broker server;
+    memory_broker_open(&server, NULL);
+    struct client *client = client_connect(&server);
+    client_create_topic(client, "t", 40, NULL);
+    for (int32_t p = 0; p < 39; p++)
+        fill(client, "t", p, 1);
+    struct bytes small = client_batch(client, CODEC_NONE, 0, 1);
+    cr_assert_eq(client_produce(client, "t", 39, small)->error_code, 0);
+    int32_t size = (int32_t)client_batch(client, CODEC_NONE, 0, 10).len;
+    struct fetch_request *request = fetch_many(client, "t", 40, 2 * size - 1, 1 << 20);
+    struct fetch_response *response = client_call(client, API_FETCH, 12, request);
+    cr_assert_eq(response->responses[0].partitions[0].records.len, size);
+    cr_assert_eq(response->responses[0].partitions[39].records.len, 0);
+    request->min_bytes = size + 1;
+    response = client_call(client, API_FETCH, 12, request);
+    cr_assert_eq(response->responses[0].partitions[39].records.len, small.len, "for min_bytes");
+    memory_broker_close(&server);
+}
+
 TEST(handle_fetch, fetch_max_bytes_is_kept)
 {
     struct memory_broker server;
