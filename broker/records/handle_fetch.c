@@ -116,6 +116,7 @@ struct fetch {
     size_t limit, total, reserved; /* bytes: maximum, read, reserved for reads from disk */
     size_t reading;                /* number of running reads from disk */
     size_t misses;                 /* reads whose batch did not fit into the rest of the limit */
+    uint64_t deletion_lsn;         /* storage_deletion_lsn at its start */
     bool has_batch;                /* a finished or running read returns at least one batch */
     bool respond_now;              /* a row has an error or a diverging epoch */
     bool short_of_memory;          /* response memory was too low to read as much as allowed */
@@ -279,6 +280,7 @@ static void fetch_start_round(struct fetch *fetch)
     fetch->total = fetch->reserved = fetch->next = fetch->misses = 0;
     fetch->has_batch = fetch->respond_now = fetch->short_of_memory = false;
     fetch->memory_waiter.size = 0;
+    fetch->deletion_lsn = storage_deletion_lsn(fetch->request->broker->storage);
     for (size_t i = 0; i < fetch->part_count; i++) {
         const struct fetch_partition *partition = &fetch->partitions[i];
         if (i == 0 || !fetch_same_topic(partition, partition - 1)) {
@@ -665,6 +667,8 @@ static void fetch_store_read(struct fetch_part *part, int status)
 static void fetch_check_topics(struct fetch *fetch)
 {
     struct request *request = fetch->request;
+    if (storage_deletion_lsn(request->broker->storage) == fetch->deletion_lsn)
+        return;
     for (size_t i = 0; i < fetch->part_count; i++) {
         struct fetch_part *part = &fetch->parts[i];
         if (!part->log || part->state == PART_READING)
