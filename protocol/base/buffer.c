@@ -52,6 +52,11 @@ static size_t buffer_class_capacity(uint32_t size_class, size_t asked)
     return size_class == CLASS_NONE ? asked : (size_t)CLASS_SMALLEST << size_class;
 }
 
+size_t buffer_capacity_for(size_t capacity)
+{
+    return buffer_class_capacity(buffer_class(capacity), capacity);
+}
+
 /* Return whether the data of a buffer is in the same block of the heap as the buffer. */
 static bool buffer_is_heap_block(const struct buffer *buffer)
 {

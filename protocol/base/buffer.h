@@ -54,6 +54,8 @@ void buffer_pool_done(struct buffer_pool *pool);
 /* Return a buffer with one reference, len 0 and at least `capacity` bytes, not zeroed. NULL when
  * memory runs out. */
 struct buffer *buffer_create(struct buffer_pool *pool, size_t capacity) MUST_CHECK;
+/* Return the capacity of the buffer that buffer_create would return. */
+size_t buffer_capacity_for(size_t capacity);
 /* Return a buffer for bytes that the caller owns, or NULL when memory runs out. They must stay
  * until the last reference is released. */
 struct buffer *buffer_borrow(uint8_t *data, size_t len) MUST_CHECK;

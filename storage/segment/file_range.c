@@ -81,10 +81,12 @@ struct buffer *file_range_create(struct file_ranges *owner, const struct segment
     if (fd < 0)
         return NULL;
     scope_file_opened(fd);
-    size_t len = (size_t)(end.position - from);
     struct file_range *range = mem_zalloc(1, sizeof(*range));
     *range = (struct file_range){
-        .buffer = { .references = 1, .capacity = len, .len = len, .destroy = file_range_destroy },
+        .buffer = { .references = 1,
+            .capacity = buffer_capacity_for((size_t)(bounds.position - from)),
+            .len = (size_t)(end.position - from),
+            .destroy = file_range_destroy },
         .owner = owner,
         .fd = fd,
         .position = from,

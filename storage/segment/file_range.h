@@ -28,7 +28,9 @@ struct file_ranges {
 };
 
 struct file_range {
-    struct buffer buffer; /* `data` is NULL */
+    /* `data` is NULL. `capacity` is the size that a copy would have allocated, so that the limits
+     * of memory treat both alike, and close a client that does not read. */
+    struct buffer buffer;
     struct file_ranges *owner;
     int fd;
     uint64_t position;
