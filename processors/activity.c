@@ -28,12 +28,6 @@ static int64_t earlier(int64_t a, int64_t b)
     return a < b ? a : b;
 }
 
-/* Return the monotonic time in `ms` milliseconds, or INT64_MAX if this is too far away. */
-static int64_t time_after(int64_t now, int64_t ms)
-{
-    return ms < (INT64_MAX - now) / CLOCK_NS_PER_MS ? now + ms * CLOCK_NS_PER_MS : INT64_MAX;
-}
-
 /* ---- silence --------------------------------------------------------------------------------- */
 
 static bool is_caught_up(const struct input_activity *input)
@@ -84,7 +78,7 @@ static int64_t idle_watermark(
     else
         to = wall_ms;
     if (task->next_due > to)
-        *ret_due_ns = time_after(now, task->next_due - to);
+        *ret_due_ns = clock_after_ms(now, task->next_due - to);
     return to;
 }
 
@@ -201,7 +195,7 @@ struct activity_change activity_wall_timer(const struct task *task, int64_t now_
     int64_t due = task->next_wall_ms;
     bool waits = due != INT64_MAX && due > wall_ms;
     return (struct activity_change){ due <= wall_ms,
-        waits ? time_after(now_ns, due - wall_ms) : INT64_MAX };
+        waits ? clock_after_ms(now_ns, due - wall_ms) : INT64_MAX };
 }
 
 /* ---- statements ------------------------------------------------------------------------------ */
