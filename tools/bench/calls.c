@@ -102,7 +102,7 @@ int call_decode(struct bench *bench, enum api_key key, uint32_t correlation_id, 
     return 0;
 }
 
-/* Wait until the link can go on. Returns 0, -ETIMEDOUT or -EINTR. */
+/* Wait until the socket is ready. Returns 0, -ETIMEDOUT or -EINTR. */
 static int wait_for(struct bench *bench, const struct link *link, int64_t deadline)
 {
     struct pollfd polls[] = { { link->fd, link_is_sending(link) ? POLLOUT : POLLIN, 0 },

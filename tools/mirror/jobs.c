@@ -189,8 +189,8 @@ static int check_source(struct mirror *mirror, const struct job *job, bool *stop
     return code;
 }
 
-/* Set *gone_on if the processor has continued at the target after an earlier move. */
-static int check_target(struct mirror *mirror, const struct job *job, bool *gone_on)
+/* Set *continued if the processor has continued at the target after an earlier move. */
+static int check_target(struct mirror *mirror, const struct job *job, bool *continued)
 {
     struct job_tasks there = { 0 };
     int code = job_tasks_read(mirror, &mirror->target, job->name, false, &there);
@@ -200,8 +200,8 @@ static int check_target(struct mirror *mirror, const struct job *job, bool *gone
         code = mirror_refuse(mirror, "%s %s, so its state there is not replaced", job->name,
             there.running ? "runs at the target" : "has come further at the target");
     else if (!code && used)
-        mirror_note(mirror, "%s has gone on at the target", job->name);
-    *gone_on |= used;
+        mirror_note(mirror, "%s has continued at the target", job->name);
+    *continued |= used;
     job_tasks_done(&there);
     return code;
 }
@@ -225,7 +225,7 @@ static void report_moved(const struct mirror *mirror, const struct job *job)
 
 int jobs_move(struct mirror *mirror)
 {
-    bool stopped = true, gone_on = false;
+    bool stopped = true, continued = false;
     int code = EXIT_DONE;
 
     if (mirror->jobs_moved)
@@ -235,12 +235,12 @@ int jobs_move(struct mirror *mirror)
     if (!stopped)
         return code;
     for (size_t i = 0; !code && i < mirror->job_count; i++)
-        code = check_target(mirror, &mirror->jobs[i], &gone_on);
-    for (size_t i = 0; !code && !gone_on && i < mirror->job_count; i++)
+        code = check_target(mirror, &mirror->jobs[i], &continued);
+    for (size_t i = 0; !code && !continued && i < mirror->job_count; i++)
         code = translate_job(mirror, &mirror->jobs[i]);
-    for (size_t i = 0; !code && !gone_on && i < mirror->job_count; i++)
+    for (size_t i = 0; !code && !continued && i < mirror->job_count; i++)
         code = job_tasks_write(mirror, mirror->jobs[i].name, &mirror->jobs[i].tasks);
-    for (size_t i = 0; !code && !gone_on && i < mirror->job_count; i++)
+    for (size_t i = 0; !code && !continued && i < mirror->job_count; i++)
         report_moved(mirror, &mirror->jobs[i]);
     mirror->jobs_moved = !code;
     return code;

@@ -151,7 +151,7 @@ static int place_partition(struct mirror *mirror, struct mirror_partition *parti
             (int)partition->index, (long long)end.source, (long long)source.low - 1);
     if (code || !partition->diverged)
         return code;
-    /* A mirror that follows goes on after a processor has moved and writes at the target. */
+    /* Without --until-equal, continue: a processor that has moved writes at the target. */
     if (mirror->settings->until_equal)
         return progress_refuse(mirror, partition);
     mirror_note(mirror, "%s [%d] has more records at the target", name, (int)partition->index);

@@ -146,7 +146,7 @@ class Table:
         self.failures: list[str] = []
 
     def measure(self, title: str, pair: list[Side], rounds: int, measure: typing.Callable[[Side], Figures]) -> None:
-        """Measure the sides in turns, in the order A B, B A, A B. A failure is noted, and the run goes on."""
+        """Measure the sides in turns, in the order A B, B A, A B. Record a failure, and continue."""
         for number in range(rounds):
             for side in pair[::-1] if number % 2 else pair:
                 try:
