@@ -70,24 +70,45 @@ const char *__lsan_default_suppressions(void)
 
 /* ---- the process ----------------------------------------------------------------------------- */
 
-static int count_entries(const char *path)
+/* Return the number of entries of a directory for which `counts` returns true; NULL: of all. */
+static int count_entries(const char *path, int (*counts)(const struct dirent *))
 {
-    int count = 0;
-    DIR *directory = opendir(path);
-    while (readdir(directory))
-        count++;
-    (void)closedir(directory);
+    struct dirent **entries;
+    int count = scandir(path, &entries, counts, NULL);
+    cr_assert(count >= 0);
+    for (int i = 0; i < count; i++)
+        free(entries[i]);
+    free(entries);
     return count;
+}
+
+/* Return whether a thread is one of the program and has not ended. The kernel lists a thread for a
+ * moment after pthread_join, and its own threads for io_uring after their ring. */
+static int thread_runs(const struct dirent *entry)
+{
+    enum { PF_EXITING = 0x4, PF_IO_WORKER = 0x10 }; /* field 9 of proc_pid_stat(5) */
+    char path[300], line[300];
+    unsigned flags = PF_EXITING;
+    (void)snprintf(path, sizeof(path), "/proc/self/task/%s/stat", entry->d_name);
+    FILE *file = entry->d_name[0] == '.' ? NULL : fopen(path, "r");
+    if (!file)
+        return false;
+    if (fgets(line, sizeof(line), file))
+        cr_assert_eq(sscanf(strrchr(line, ')'), ") %*c %*d %*d %*d %*d %*d %u", &flags), 1);
+    (void)fclose(file);
+    return !(flags & (PF_EXITING | PF_IO_WORKER));
 }
 
 static int count_threads(void)
 {
-    return count_entries("/proc/self/task");
+    int count = count_entries("/proc/self/task", thread_runs);
+    cr_assert(count > 0);
+    return count;
 }
 
 static int count_files(void)
 {
-    return count_entries("/proc/self/fd");
+    return count_entries("/proc/self/fd", NULL);
 }
 
 static int remove_entry(const char *path, const struct stat *info, int type, struct FTW *walk)

@@ -74,7 +74,7 @@ def run_once(posts, rounds, seed):
         # Without idle.advance, the end of the input decides which windows close, not the time of the measurement.
         harness.millrace("process", "load", PLUGIN, "-c", "idle.ms=1s", "-c", "idle.advance=none", broker=broker)
         for _ in range(rounds):
-            time.sleep(dice.uniform(0.02, 0.25))
+            time.sleep(dice.uniform(0.02, 0.25) if inside else 0)  # a fast machine is done after 0.2 s
             inside += not is_done(broker)
             broker.kill9()
             broker.start()
