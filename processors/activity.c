@@ -2,6 +2,7 @@
 #include "processors/activity.h"
 
 #include "protocol/base/mem.h"
+#include "protocol/numbers.h"
 #include "storage/platform/clock.h"
 
 void activity_init(struct activity *activity, struct task *task)
@@ -21,11 +22,6 @@ void activity_done(struct activity *activity)
 static int64_t idle_ns(const struct activity *activity)
 {
     return activity->task->settings->idle_ms * CLOCK_NS_PER_MS;
-}
-
-static int64_t earlier(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
 }
 
 /* ---- silence --------------------------------------------------------------------------------- */
@@ -97,7 +93,7 @@ static void update_writers(struct activity *activity, struct writers_moment mome
             continue;
         moment.caught_up = bounded || input->consumed;
         int64_t until = writers_update(input->writers, &moment, &time, &task->inputs[i].active);
-        change->next_ns = earlier(change->next_ns, until);
+        change->next_ns = int64_min(change->next_ns, until);
         if (time != clock->time && task->next_due != INT64_MAX && time >= task->next_due)
             change->step_needed = true;
         clock->time = time;
@@ -145,7 +141,7 @@ static struct activity_change update_active(struct activity *activity, int64_t n
             int64_t until = active_until(input, &task->inputs[i].time.clock, &moment);
             active = !silence && until > now;
             if (active)
-                change.next_ns = earlier(change.next_ns, until);
+                change.next_ns = int64_min(change.next_ns, until);
         } else {
             input->advanced = true;
         }
@@ -169,7 +165,7 @@ struct activity_change activity_update(struct activity *activity, int64_t now_ns
         if (task->advance_to >= task->next_due && task->watermark < task->next_due)
             change.step_needed = true;
     } else {
-        change.next_ns = earlier(change.next_ns, activity_silence_ns(activity));
+        change.next_ns = int64_min(change.next_ns, activity_silence_ns(activity));
     }
     return change;
 }

@@ -13,6 +13,7 @@
 
 #include "protocol/base/mem.h"
 #include "protocol/error.h"
+#include "protocol/numbers.h"
 #include "tools/bench/bench.h"
 
 enum { EVENTS_MAX = 64, CHECK_NS = 250 * 1000 * 1000, RETRY_MS = 5 };
@@ -26,11 +27,6 @@ struct loop {
     int64_t offsets_checked, progress_at; /* the last check that saw offsets_fetched change */
 };
 
-static int64_t earlier(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
-
 /* ---- connections ---------------------------------------------------------------------------- */
 
 static bool watch(struct loop *loop, int operation, int fd, uint32_t events, void *owner)
@@ -43,7 +39,7 @@ static bool watch(struct loop *loop, int operation, int fd, uint32_t events, voi
 /* Add the consumers of a leader, and share its partitions among them. */
 static void add_consumers(struct bench *bench, struct leader *leader)
 {
-    size_t count = (size_t)earlier(bench->settings->consumers, (int64_t)leader->count);
+    size_t count = (size_t)int64_min(bench->settings->consumers, (int64_t)leader->count);
     for (size_t i = 0; i < count; i++) {
         struct client *client = &bench->clients[bench->client_count++];
         client->leader = leader;
@@ -136,7 +132,7 @@ static bool send_due(struct loop *loop)
     struct bench *bench = loop->bench;
     int64_t first = bench->batches_due, producers = (int64_t)bench->producer_count;
     bench->batches_due = producer_count_due(bench);
-    for (int64_t n = first; n < earlier(bench->batches_due, first + producers); n++)
+    for (int64_t n = first; n < int64_min(bench->batches_due, first + producers); n++)
         if (!send_requests(loop, &bench->clients[n % producers]))
             return false;
     return true;
@@ -193,13 +189,13 @@ static bool handle_time(struct loop *loop)
     if ((bench->now >= loop->check_at && !check_progress(loop)) ||
         (settings->rate && !send_due(loop)))
         return false;
-    int64_t next = earlier(loop->check_at, loop->interval_at);
+    int64_t next = int64_min(loop->check_at, loop->interval_at);
     if (!bench->measuring)
-        next = earlier(next, measure_at);
+        next = int64_min(next, measure_at);
     if (!bench->stopped)
-        next = earlier(next, loop->stop_at);
+        next = int64_min(next, loop->stop_at);
     if (!bench->stopped && settings->rate && bench->batches_due < bench->batch_limit)
-        next = earlier(next, producer_due(bench, bench->batches_due) + 1);
+        next = int64_min(next, producer_due(bench, bench->batches_due) + 1);
     if (next != loop->timer_at) { /* this also clears an expiry */
         struct itimerspec when = { .it_value = { next / NS_PER_S, next % NS_PER_S } };
         CHECK(timerfd_settime(loop->timer, TFD_TIMER_ABSTIME, &when, NULL) == 0);
@@ -252,7 +248,7 @@ static void start_load(struct loop *loop)
     struct bench *bench = loop->bench;
     const struct bench_settings *settings = bench->settings;
     /* At a fixed rate, batches that are overdue at the end get some more time. */
-    int64_t grace_s = settings->rate ? earlier(settings->duration_s, settings->timeout_s) : 0;
+    int64_t grace_s = settings->rate ? int64_min(settings->duration_s, settings->timeout_s) : 0;
     for (size_t i = 0; i < bench->partition_count; i++) {
         struct partition *partition = &bench->partitions[i];
         partition->position = bench->produces ? partition->end : partition->start;

@@ -6,6 +6,7 @@
  */
 #include <errno.h>
 
+#include "protocol/numbers.h"
 #include "tools/cluster/worker.h"
 
 enum {
@@ -16,18 +17,13 @@ enum {
     RETRY_MAX_MS = 30000,
 };
 
-static int64_t earlier(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
-
 /* ---- inputs ---------------------------------------------------------------------------------- */
 
 static int fill_input(struct attempt *attempt, struct fed_task *fed, size_t index)
 {
     struct task_input *input = &fed->task->inputs[index];
     struct feed *feed = &fed->feeds[index];
-    size_t room = (size_t)earlier(INPUT_BYTES / (int64_t)fed->task->input_count, INPUT_BYTES_MAX);
+    size_t room = (size_t)int64_min(INPUT_BYTES / (int64_t)fed->task->input_count, INPUT_BYTES_MAX);
     /* The task may need the first record of a second chunk to confirm a timestamp. */
     while (input->reader.bytes_held < room || input->reader.chunks_held < 2) {
         struct buffer *chunk;
@@ -121,7 +117,7 @@ static int64_t update_time(struct attempt *attempt, int64_t now)
     struct activity_change timer = activity_wall_timer(task, now, wall_ms);
     struct activity_change change = activity_update(&attempt->activity, now, wall_ms);
     attempt->own.step_needed |= timer.step_needed || change.step_needed;
-    return earlier(timer.next_ns, change.next_ns);
+    return int64_min(timer.next_ns, change.next_ns);
 }
 
 static int run_step(struct attempt *attempt, int64_t now)
@@ -133,7 +129,8 @@ static int run_step(struct attempt *attempt, int64_t now)
         attempt->retry_ms = 0;
         return r == 0 && task->status == TASK_SEALED ? transaction_add_write_batch(attempt) : r;
     }
-    attempt->retry_ms = earlier(attempt->retry_ms ? 2 * attempt->retry_ms : RETRY_MS, RETRY_MAX_MS);
+    attempt->retry_ms =
+        int64_min(attempt->retry_ms ? 2 * attempt->retry_ms : RETRY_MS, RETRY_MAX_MS);
     attempt->not_before_ns = clock_after_ms(now, attempt->retry_ms);
     job_log(LOG_WARNING, "%s: %s; retrying in %lld ms", attempt->processor->name, task->reason,
         (long long)attempt->retry_ms);
@@ -226,10 +223,10 @@ static int take_turn(struct attempt *attempt, int64_t *ret_wait_ns)
     if (now >= commit_ns && (attempt->in_transaction || !works))
         r = commit(attempt, now);
     else if (now < commit_ns)
-        next_ns = earlier(next_ns, commit_ns);
+        next_ns = int64_min(next_ns, commit_ns);
     if (r == 0 && works)
         r = run_step(attempt, now);
-    *ret_wait_ns = works ? 0 : earlier(*ret_wait_ns, next_ns);
+    *ret_wait_ns = works ? 0 : int64_min(*ret_wait_ns, next_ns);
     return r;
 }
 

@@ -1,0 +1,12 @@
+/* numbers.h - arithmetic that several folders need. */
+#ifndef PROTOCOL_NUMBERS_H
+#define PROTOCOL_NUMBERS_H
+
+#include <stdint.h>
+
+static inline int64_t int64_min(int64_t a, int64_t b)
+{
+    return a < b ? a : b;
+}
+
+#endif
