@@ -16,9 +16,6 @@
 
 #define SAVED_TASK_TOPIC_SUFFIX ".checkpoints"
 #define SAVED_TASK_KEY          "task"
-/* The metadata of the offsets that a task commits for the group NAME. These offsets only show the
- * lag. Offsets with other metadata were set by a tool, and take the place of saved positions. */
-#define SAVED_TASK_METADATA "millrace"
 /* On a cluster, a statement (writers.h) is a record of the internal topic whose first header has
  * this name. It is no input of the plugin. */
 #define SAVED_TASK_STATEMENT_HEADER "millrace.statement"

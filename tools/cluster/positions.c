@@ -3,6 +3,7 @@
 #include <sys/random.h>
 
 #include "protocol/base/mem.h"
+#include "tools/client/task_offsets.h"
 #include "tools/cluster/worker.h"
 
 enum { SEARCH_OFFSETS = 16, SEARCH_GROWTH = 16 };
@@ -68,12 +69,7 @@ void positions_save(
     for (size_t i = 0; i < task->input_count; i++) {
         const struct feed *feed = &attempt->own.feeds[i];
         int64_t position = saved.checkpoint.inputs[i].position;
-        rd_kafka_topic_partition_t *offset =
-            rd_kafka_topic_partition_list_add(offsets, feed->topic, feed->partition);
-        offset->offset = position;
-        offset->metadata_size = strlen(SAVED_TASK_METADATA);
-        offset->metadata = rd_kafka_mem_malloc(NULL, offset->metadata_size);
-        memcpy(offset->metadata, SAVED_TASK_METADATA, offset->metadata_size);
+        task_offsets_add(offsets, feed->topic, feed->partition, position);
         saved.inputs[i] = bytes_text(feed->topic);
         if (feed->writers) {
             writers_pass(feed->writers, position);
@@ -181,8 +177,7 @@ static int set_positions(struct attempt *attempt, bool is_saved, bool *ret_moved
         const struct feed *feed = &attempt->own.feeds[i];
         const rd_kafka_topic_partition_t *offset =
             rd_kafka_topic_partition_list_find(offsets, feed->topic, feed->partition);
-        bool own = bytes_equal_text(
-            bytes_of(offset->metadata, offset->metadata_size), SAVED_TASK_METADATA);
+        bool own = task_offset_is_marked(offset);
         bool moved = offset->offset >= 0 && !own;
         if (own && !is_saved)
             r = attempt_fail(attempt, -EIO,

@@ -1,15 +1,8 @@
 /* groups.c - translates the committed offsets of consumer groups. See mirror.h. */
 #include "protocol/base/mem.h"
 #include "tools/client/group_info.h"
+#include "tools/client/task_offsets.h"
 #include "tools/mirror/mirror.h"
-
-bool groups_shows_lag(const rd_kafka_topic_partition_t *offset)
-{
-    return offset->metadata &&
-           bytes_equal_text(
-               bytes_of(offset->metadata, strnlen(offset->metadata, offset->metadata_size)),
-               SAVED_TASK_METADATA);
-}
 
 bool groups_has_members(rd_kafka_consumer_group_state_t state)
 {
@@ -67,7 +60,7 @@ static rd_kafka_topic_partition_list_t *translate_offsets(
         const rd_kafka_topic_partition_t *one = &offsets->elems[i];
         const struct mirror_partition *partition =
             topics_find(mirror, bytes_text(one->topic), one->partition);
-        if (!partition || one->offset < 0 || groups_shows_lag(one))
+        if (!partition || one->offset < 0 || task_offset_is_marked(one))
             continue;
         const struct copy_map *map = &partition->map;
         rd_kafka_topic_partition_t *added =

@@ -8,6 +8,7 @@
 #include "protocol/base/mem.h"
 #include "tools/client/group_info.h"
 #include "tools/control.h"
+#include "tools/client/task_offsets.h"
 #include "tools/mirror/mirror.h"
 
 enum { TAIL_OFFSETS = 16 }; /* the first search for a saved task reads so many offsets */
@@ -140,7 +141,7 @@ static void apply_offsets(struct saved_task *saved, const rd_kafka_topic_partiti
 {
     for (int i = 0; offsets && i < offsets->cnt; i++) {
         const rd_kafka_topic_partition_t *one = &offsets->elems[i];
-        if (one->offset < 0 || groups_shows_lag(one))
+        if (one->offset < 0 || task_offset_is_marked(one))
             continue;
         for (size_t j = 0; j < saved->checkpoint.input_count; j++)
             if (saved->checkpoint.inputs[j].partition == one->partition &&
@@ -182,12 +183,8 @@ static int commit_positions(struct mirror *mirror, const char *name, const struc
         const struct saved_task *saved = &tasks->saved[i];
         for (size_t j = 0; j < saved->checkpoint.input_count; j++) {
             char *topic = mem_strndup((const char *)saved->inputs[j].data, saved->inputs[j].len);
-            rd_kafka_topic_partition_t *added = rd_kafka_topic_partition_list_add(
-                list, topic, saved->checkpoint.inputs[j].partition);
-            added->offset = saved->checkpoint.inputs[j].position;
-            added->metadata_size = sizeof(SAVED_TASK_METADATA) - 1;
-            added->metadata = rd_kafka_mem_malloc(NULL, added->metadata_size);
-            memcpy(added->metadata, SAVED_TASK_METADATA, added->metadata_size);
+            const struct task_checkpoint_input *input = &saved->checkpoint.inputs[j];
+            task_offsets_add(list, topic, input->partition, input->position);
             mem_free(topic);
         }
     }

@@ -197,8 +197,6 @@ int groups_translate(struct mirror *mirror, bool *ret_equal) MUST_CHECK;
 /* Set offsets of a group of the target that has no members. */
 int groups_commit(struct mirror *mirror, const char *group,
     const rd_kafka_topic_partition_list_t *offsets) MUST_CHECK;
-/* Return whether a task has committed this offset only to show its lag. */
-bool groups_shows_lag(const rd_kafka_topic_partition_t *offset);
 /* Return whether a group in this state has members. */
 bool groups_has_members(rd_kafka_consumer_group_state_t state);
 

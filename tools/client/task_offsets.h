@@ -1,0 +1,20 @@
+/*
+ * task_offsets.h - the offsets that the tasks of a processor NAME commit for the group NAME.
+ *
+ * They only show the lag: the positions are in the saved tasks (processors/saved_task.h). Their
+ * metadata marks them. An offset without this mark was set by a tool, and takes the place of the
+ * saved position.
+ */
+#ifndef CLIENT_TASK_OFFSETS_H
+#define CLIENT_TASK_OFFSETS_H
+
+#include <librdkafka/rdkafka.h>
+#include <stdbool.h>
+
+/* Add the position of a task to a list of offsets to commit. */
+void task_offsets_add(
+    rd_kafka_topic_partition_list_t *list, const char *topic, int32_t partition, int64_t position);
+/* Return whether a committed offset comes from task_offsets_add. */
+bool task_offset_is_marked(const rd_kafka_topic_partition_t *offset);
+
+#endif
