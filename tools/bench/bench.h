@@ -13,9 +13,9 @@
 #include "protocol/compress.h"
 #include "protocol/header.h"
 #include "tools/bench/latency.h"
-#include "tools/bench/link.h"
 #include "tools/client/interrupt.h"
 #include "tools/command.h"
+#include "tools/link.h"
 
 #define NS_PER_S INT64_C(1000000000)
 

@@ -8,6 +8,7 @@
 
 #include "protocol/base/mem.h"
 #include "tools/bench/bench.h"
+#include "tools/link_request.h"
 
 int64_t bench_clock(clockid_t clock)
 {
@@ -67,39 +68,15 @@ void bench_count_error(struct bench *bench, int16_t code)
     bench->errors[i].count++;
 }
 
-/* Return the version to use. Apache Kafka has all of them since 2.4. In this version of Produce the
- * records are the last field, on which producer.c relies. */
-static int16_t version_of(enum api_key key)
-{
-    static const int16_t versions[] = { [API_PRODUCE] = 8,
-        [API_FETCH] = 11,
-        [API_LIST_OFFSETS] = 2,
-        [API_METADATA] = 4,
-        [API_API_VERSIONS] = 0,
-        [API_CREATE_TOPICS] = 4,
-        [API_DELETE_TOPICS] = 3 };
-    CHECK((size_t)key < ARRAY_COUNT(versions));
-    return versions[key];
-}
-
 void call_encode(enum api_key key, uint32_t correlation_id, const void *request, struct out *out)
 {
-    CHECK(request_encode(api_schema_find((int16_t)key), version_of(key), (int32_t)correlation_id,
-              bytes_text("millrace-bench"), request, out) == 0);
+    link_request_encode(key, correlation_id, "millrace-bench", request, out);
 }
 
 int call_decode(struct bench *bench, enum api_key key, uint32_t correlation_id, struct bytes frame,
     void *response)
 {
-    const struct api_schema *api = api_schema_find((int16_t)key);
-    struct reader reader = reader_of(frame);
-    struct response_header header;
-    arena_reset(&bench->arena);
-    if (response_header_decode(api, version_of(key), &reader, &header) < 0 ||
-        header.correlation_id != (int32_t)correlation_id ||
-        codec_decode(api->response, version_of(key), &reader, &bench->arena, response) < 0)
-        return -EBADMSG;
-    return 0;
+    return link_response_decode(key, correlation_id, frame, &bench->arena, response);
 }
 
 /* Wait until the socket is ready. Returns 0, -ETIMEDOUT or -EINTR. */

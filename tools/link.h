@@ -3,8 +3,8 @@
  *
  * The functions never wait; the owner watches `fd`. They return 0 or -errno.
  */
-#ifndef BENCH_LINK_H
-#define BENCH_LINK_H
+#ifndef TOOLS_LINK_H
+#define TOOLS_LINK_H
 
 #include <netdb.h>
 
