@@ -10,6 +10,7 @@
 #include "protocol/base/mem.h"
 
 enum { PREFIX = 4, READ_MIN = 2048, COPY_MAX = 1024, VECTORS_MAX = 128 };
+enum { LOW_MARK_MIN = 64 << 10, LOW_MARK_MAX = 1 << 20 };
 
 int link_open(struct link *link, const struct addrinfo *address)
 {
@@ -132,4 +133,14 @@ bool link_next(struct link *link, struct bytes *ret_frame)
     *ret_frame = bytes_of(link->in.data + link->taken + PREFIX, size - PREFIX);
     link->taken += size;
     return true;
+}
+
+void link_await_rest(struct link *link)
+{
+    size_t size = next_size(link), have = link->in.len - link->taken;
+    size_t rest = size > have + LOW_MARK_MIN ? size - have : 0;
+    int mark = rest < LOW_MARK_MAX ? (int)rest : LOW_MARK_MAX;
+    if (mark != link->low_mark) /* the kernel takes 0 for 1 */
+        (void)setsockopt(link->fd, SOL_SOCKET, SO_RCVLOWAT, &mark, sizeof(mark));
+    link->low_mark = mark;
 }

@@ -26,6 +26,7 @@ struct link {
     size_t piece_count, piece_capacity, pieces_sent;
     struct out in;
     size_t taken; /* bytes of `in` that were returned as frames */
+    int low_mark; /* SO_RCVLOWAT; 0: the default */
 };
 
 /* Start to connect a zeroed link. A failure may show only when the link sends. */
@@ -50,5 +51,8 @@ static inline bool link_is_sending(const struct link *link)
 int link_receive(struct link *link) MUST_CHECK;
 /* Take the next whole frame, which is valid until link_receive. Returns false if there is none. */
 bool link_next(struct link *link, struct bytes *ret_frame);
+/* Let `fd` become readable only when much of the rest of a large frame has arrived, which saves
+ * wake-ups. If this is used at all, call it after each link_receive and link_next. */
+void link_await_rest(struct link *link);
 
 #endif

@@ -180,9 +180,11 @@ unit_tests = {
   'broker/topic_name': [broker_dep],
   'broker/transaction': [broker_dep],
   'library/library': [broker_dep, library_headers_dep],
+  'tools/attempt_log': [protocol_dep, jansson_dep, rdkafka_dep],
   'tools/client_properties': [client_file_dep],
   'tools/client_record': [tools_text_dep],
   'tools/command': [tools_dep],
+  'tools/committed': [protocol_dep],
   'tools/console': [tools_text_dep],
   'tools/copy_map': [tools_text_dep],
   'tools/history': [tools_text_dep, threads_dep],
@@ -201,6 +203,8 @@ unit_tests = {
 types = custom_target('types', input: 'protocol/types.schema', output: ['types.h', 'types.c'],
   command: [python, generate, '@INPUT@', '@OUTPUT0@', '@OUTPUT1@'], depend_files: generate)
 unit_test_sources = {
+  'attempt_log': attempt_log_source,
+  'committed': committed_source,
   'classic_group': files('broker/group_world.c'),
   'codec_types': types,
   'format_records': files('sql/sql_test.c'),

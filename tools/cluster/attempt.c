@@ -1,23 +1,13 @@
 /* Begins and ends an attempt, and has what its other files share. See worker.h. */
 #include <errno.h>
-#include <poll.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <sys/eventfd.h>
 
 #include "protocol/base/mem.h"
+#include "protocol/numbers.h"
 #include "tools/cluster/worker.h"
 
-enum { BUFFERS_KEPT = 4 << 20, NUMBER_SIZE = 24 };
-
-int attempt_fail(struct attempt *attempt, int status, const char *format, ...)
-{
-    va_list args;
-    va_start(args, format);
-    (void)vsnprintf(attempt->worker->reason, sizeof(attempt->worker->reason), format, args);
-    va_end(args);
-    return status;
-}
+enum { NUMBER_SIZE = 24 };
 
 int attempt_error(struct attempt *attempt, const char *what, rd_kafka_resp_err_t error)
 {
@@ -27,23 +17,12 @@ int attempt_error(struct attempt *attempt, const char *what, rd_kafka_resp_err_t
 
 void attempt_wait(struct attempt *attempt, int64_t until_ns)
 {
-    struct pollfd wake = { .fd = attempt->worker->wake_fd, .events = POLLIN };
-    int64_t now = job_now_ns(), ms = until_ns > now ? (until_ns - now) / CLOCK_NS_PER_MS + 1 : 0;
+    struct fetcher *fetcher = &attempt->feeds.fetcher;
     eventfd_t ignored;
-    if (poll(&wake, 1, ms < WORKER_POLL_MS ? (int)ms : WORKER_POLL_MS) > 0)
-        (void)eventfd_read(wake.fd, &ignored);
-}
-
-void attempt_log_wait(
-    const struct attempt *attempt, int64_t *next_ns, const char *what, rd_kafka_resp_err_t error)
-{
-    int64_t now = job_now_ns();
-    if (now < *next_ns)
-        return;
-    if (*next_ns)
-        job_log(LOG_WARNING, "%s: task %d is still waiting for %s: %s", attempt->processor->name,
-            attempt->worker->index, what, rd_kafka_err2str(error));
-    *next_ns = clock_after_ms(now, WORKER_WARN_MS);
+    until_ns = int64_min(until_ns, fetcher_send(fetcher));
+    until_ns = int64_min(until_ns, clock_after_ms(job_now_ns(), WORKER_POLL_MS));
+    if (fetcher_receive(fetcher, attempt->worker->wake_fd, until_ns))
+        (void)eventfd_read(attempt->worker->wake_fd, &ignored);
 }
 
 int attempt_range(struct attempt *attempt, const char *topic, int32_t partition, int64_t *ret_low,
@@ -56,7 +35,7 @@ int attempt_range(struct attempt *attempt, const char *topic, int32_t partition,
             return 0;
         if (client_error_is_permanent(error))
             return attempt_error(attempt, topic, error);
-        attempt_log_wait(attempt, &warn_ns, topic, error);
+        attempt_log_wait(attempt, &warn_ns, topic, rd_kafka_err2str(error));
         (void)rd_kafka_poll(attempt->consumer.rk, WORKER_POLL_MS);
     }
     return -ECANCELED;
@@ -84,11 +63,20 @@ static void resume_fetching(struct attempt *attempt, struct feed *feed)
 int attempt_read(struct attempt *attempt, struct feed *feed, struct buffer **ret, int64_t *ret_end)
 {
     rd_kafka_resp_err_t error = feed_read(&attempt->feeds, feed, ret, ret_end);
-    if (error)
-        return attempt_error(attempt, feed->topic, error);
-    if (!*ret)
+    rd_kafka_resp_err_t trouble = feed->fetching ? feed->fetched.trouble : 0;
+    if (!error && !*ret && feed->handle)
         resume_fetching(attempt, feed);
-    return 0;
+    if (!error && !trouble) {
+        feed->warn_ns = 0;
+        return 0;
+    }
+    char *place = mem_printf(
+        "%s-%d at offset %lld", feed->topic, feed->partition, (long long)feed->next_offset);
+    int r = error ? attempt_error(attempt, place, error) : 0;
+    if (!error)
+        attempt_log_wait(attempt, &feed->warn_ns, place, rd_kafka_err2str(trouble));
+    mem_free(place);
+    return r;
 }
 
 int attempt_run_task(struct attempt *attempt, struct task *task, enum task_job job)
@@ -147,7 +135,7 @@ static int open_consumer(struct attempt *attempt)
     attempt->consumer.no_warnings = true;
     if (client_open(&attempt->consumer, RD_KAFKA_CONSUMER, conf, settings))
         return attempt_fail(attempt, -EIO, "can't create a consumer");
-    attempt->feeds.rk = attempt->consumer.rk;
+    feeds_init(&attempt->feeds, attempt->consumer.rk, attempt->worker->wake_fd);
     return 0;
 }
 
@@ -156,10 +144,8 @@ int attempt_open(struct attempt *attempt, struct worker *worker)
     const struct job_processor *processor = worker->processor;
     *attempt = (struct attempt){ .worker = worker,
         .processor = processor,
-        .feeds.wake_fd = worker->wake_fd,
         .changelogs = mem_zalloc(processor->settings.store_count, sizeof(*attempt->changelogs)),
         .stated.time = TASK_NO_TIME };
-    buffer_pool_init(&attempt->feeds.buffers, BUFFERS_KEPT);
     int r = open_consumer(attempt);
     if (r == 0)
         r = transaction_connect(attempt);
@@ -173,7 +159,7 @@ static void close_task(struct attempt *attempt, struct fed_task *fed)
     if (!fed->task)
         return;
     for (size_t i = 0; i < fed->task->input_count; i++) {
-        feed_stop(&fed->feeds[i]);
+        feed_stop(&attempt->feeds, &fed->feeds[i]);
         if (fed->feeds[i].writers)
             writers_done(fed->feeds[i].writers);
         mem_free(fed->feeds[i].writers);

@@ -67,20 +67,30 @@ bool client_error_is_permanent(rd_kafka_resp_err_t error)
     return found;
 }
 
+rd_kafka_resp_err_t client_metadata(
+    rd_kafka_t *rk, const char *topic, int timeout_ms, const struct rd_kafka_metadata **ret)
+{
+    rd_kafka_topic_t *handle = rd_kafka_topic_new(rk, topic, NULL);
+    if (!handle) /* the name is too long */
+        return RD_KAFKA_RESP_ERR__INVALID_ARG;
+    rd_kafka_resp_err_t error = rd_kafka_metadata(rk, 0, handle, ret, timeout_ms);
+    rd_kafka_topic_destroy(handle);
+    if (error)
+        return error;
+    error = (*ret)->topic_cnt == 1 ? (*ret)->topics[0].err : RD_KAFKA_RESP_ERR__BAD_MSG;
+    if (error)
+        rd_kafka_metadata_destroy(*ret);
+    return error;
+}
+
 rd_kafka_resp_err_t client_partitions(
     rd_kafka_t *rk, const char *topic, int timeout_ms, int32_t *ret)
 {
     const struct rd_kafka_metadata *metadata;
-    rd_kafka_topic_t *handle = rd_kafka_topic_new(rk, topic, NULL);
-    if (!handle)
-        return rd_kafka_last_error();
-    rd_kafka_resp_err_t error = rd_kafka_metadata(rk, 0, handle, &metadata, timeout_ms);
-    rd_kafka_topic_destroy(handle);
-    if (error)
-        return error;
-    error = metadata->topic_cnt == 1 ? metadata->topics[0].err : RD_KAFKA_RESP_ERR__BAD_MSG;
+    rd_kafka_resp_err_t error = client_metadata(rk, topic, timeout_ms, &metadata);
     *ret = error ? 0 : metadata->topics[0].partition_cnt;
-    rd_kafka_metadata_destroy(metadata);
+    if (!error)
+        rd_kafka_metadata_destroy(metadata);
     return error || *ret > 0 ? error : RD_KAFKA_RESP_ERR_LEADER_NOT_AVAILABLE;
 }
 

@@ -1,24 +1,39 @@
 /* See feed.h. */
 #include "tools/cluster/feed.h"
 
+#include <errno.h>
+
 #include "processors/saved_task.h"
 #include "protocol/base/mem.h"
 #include "tools/client/message.h"
+#include "tools/cluster/job.h"
 
-enum { MESSAGES_AT_ONCE = 128 };
+enum { MESSAGES_AT_ONCE = 128, BUFFERS_KEPT = 4 << 20 };
+
+/* ---- begin and end --------------------------------------------------------------------------- */
+
+void feeds_init(struct feeds *feeds, rd_kafka_t *rk, int wake_fd)
+{
+    *feeds = (struct feeds){ .rk = rk, .wake_fd = wake_fd };
+    buffer_pool_init(&feeds->buffers, BUFFERS_KEPT);
+    compressor_init(&feeds->compressor);
+    feeds->can_fetch = fetcher_init(&feeds->fetcher, rk, &feeds->buffers);
+}
 
 void feeds_done(struct feeds *feeds)
 {
+    fetcher_done(&feeds->fetcher);
     buffer_pool_done(&feeds->buffers);
+    compressor_done(&feeds->compressor);
     batch_builder_done(&feeds->builder);
     out_done(&feeds->headers);
+    out_done(&feeds->statement);
     out_done(&feeds->chunk);
 }
 
-rd_kafka_resp_err_t feed_start(struct feeds *feeds, struct feed *feed)
+static rd_kafka_resp_err_t start_queue(struct feeds *feeds, struct feed *feed)
 {
     static const uint64_t one = 1;
-    feed->at_end = false;
     feed->handle = rd_kafka_topic_new(feeds->rk, feed->topic, NULL);
     if (!feed->handle)
         return rd_kafka_last_error();
@@ -29,8 +44,22 @@ rd_kafka_resp_err_t feed_start(struct feeds *feeds, struct feed *feed)
     return RD_KAFKA_RESP_ERR_NO_ERROR;
 }
 
-void feed_stop(struct feed *feed)
+rd_kafka_resp_err_t feed_start(struct feeds *feeds, struct feed *feed)
 {
+    feed->at_end = false;
+    feed->fetching = feeds->can_fetch;
+    if (!feed->fetching)
+        return start_queue(feeds, feed);
+    feed->fetched = (struct fetcher_partition){ feed->topic, feed->partition, feed->next_offset };
+    fetcher_add(&feeds->fetcher, &feed->fetched);
+    return RD_KAFKA_RESP_ERR_NO_ERROR;
+}
+
+void feed_stop(struct feeds *feeds, struct feed *feed)
+{
+    if (feed->fetching)
+        fetcher_remove(&feeds->fetcher, &feed->fetched);
+    feed->fetching = false;
     if (!feed->handle)
         return;
     (void)rd_kafka_consume_stop(feed->handle, feed->partition); /* fails if it has not started */
@@ -39,6 +68,8 @@ void feed_stop(struct feed *feed)
     rd_kafka_topic_destroy(feed->handle);
     feed->handle = NULL;
 }
+
+/* ---- chunks of single records ---------------------------------------------------------------- */
 
 struct buffer *feed_chunk(struct feeds *feeds, struct bytes batches)
 {
@@ -50,7 +81,7 @@ struct buffer *feed_chunk(struct feeds *feeds, struct bytes batches)
 }
 
 /* If a record is a statement, pass it to the writers. Its header has the control batch. */
-static bool take_statement(struct feeds *feeds, struct feed *feed, struct record_view *record)
+static bool take_statement(struct feeds *feeds, struct feed *feed, const struct record_view *record)
 {
     struct bytes headers = record->headers;
     struct record_header first;
@@ -58,9 +89,10 @@ static bool take_statement(struct feeds *feeds, struct feed *feed, struct record
         !bytes_equal_text(first.key, SAVED_TASK_STATEMENT_HEADER))
         return false;
     if (first.value.len >= BATCH_HEADER_SIZE) {
-        batch_set_base_offset(
-            feeds->headers.data + (first.value.data - feeds->headers.data), record->offset);
-        (void)writers_read(feed->writers, first.value);
+        feeds->statement.len = 0;
+        out_bytes(&feeds->statement, first.value.data, first.value.len);
+        batch_set_base_offset(feeds->statement.data, record->offset);
+        (void)writers_read(feed->writers, bytes_of(feeds->statement.data, feeds->statement.len));
     }
     return true;
 }
@@ -87,6 +119,30 @@ static void add_record(struct feeds *feeds, const struct record_view *record)
               builder, (int32_t)(record->offset - builder->options.base_offset), record) == 0);
 }
 
+/* Add a record to the next chunk, unless it was read before or is a statement. */
+static void take_record(
+    struct feeds *feeds, struct feed *feed, const struct record_view *record, int64_t *chunk_end)
+{
+    if (record->offset < feed->next_offset)
+        return;
+    feed->next_offset = record->offset + 1;
+    if (!feed->writers || !take_statement(feeds, feed, record)) {
+        add_record(feeds, record);
+        *chunk_end = feed->next_offset;
+    }
+}
+
+/* Return the chunk of the records that were taken; NULL if there are none, or after an error. */
+static struct buffer *finish_chunk(struct feeds *feeds, bool failed)
+{
+    finish_batch(feeds);
+    struct bytes batches = bytes_of(feeds->chunk.data, feeds->chunk.len);
+    feeds->chunk.len = 0;
+    return batches.len && !failed ? feed_chunk(feeds, batches) : NULL;
+}
+
+/* ---- from librdkafka ------------------------------------------------------------------------- */
+
 static rd_kafka_resp_err_t take_message(
     struct feeds *feeds, struct feed *feed, const rd_kafka_message_t *message, int64_t *chunk_end)
 {
@@ -101,23 +157,18 @@ static rd_kafka_resp_err_t take_message(
     struct record_view record = message_view(message, &feeds->headers);
     record.offset = message->offset;
     feed->at_end = false;
-    feed->next_offset = message->offset + 1;
     feed->taken_bytes += message->len;
     feed->taken_records++;
-    if (!feed->writers || !take_statement(feeds, feed, &record)) {
-        add_record(feeds, &record);
-        *chunk_end = feed->next_offset;
-    }
+    take_record(feeds, feed, &record, chunk_end);
     return RD_KAFKA_RESP_ERR_NO_ERROR;
 }
 
-rd_kafka_resp_err_t feed_read(
+static rd_kafka_resp_err_t read_queue(
     struct feeds *feeds, struct feed *feed, struct buffer **ret, int64_t *ret_end)
 {
     rd_kafka_message_t *messages[MESSAGES_AT_ONCE];
     rd_kafka_resp_err_t error = RD_KAFKA_RESP_ERR_NO_ERROR;
     int64_t before = feed->next_offset, low, high;
-    feeds->chunk.len = 0;
     for (ssize_t count = 1; count > 0 && !error && !feeds->chunk.len;) {
         count = rd_kafka_consume_batch_queue(feed->queue, 0, messages, MESSAGES_AT_ONCE);
         for (ssize_t i = 0; i < count; i++) {
@@ -125,10 +176,7 @@ rd_kafka_resp_err_t feed_read(
             rd_kafka_message_destroy(messages[i]);
         }
     }
-    finish_batch(feeds);
-    *ret = feeds->chunk.len && !error
-               ? feed_chunk(feeds, bytes_of(feeds->chunk.data, feeds->chunk.len))
-               : NULL;
+    *ret = finish_chunk(feeds, error);
     /* librdkafka reports the end only after a further fetch, but it knows the high watermark. */
     if (feed->next_offset != before &&
         !rd_kafka_get_watermark_offsets(feeds->rk, feed->topic, feed->partition, &low, &high) &&
@@ -137,4 +185,69 @@ rd_kafka_resp_err_t feed_read(
         feed->at_end |= feed->next_offset >= high;
     }
     return error;
+}
+
+/* ---- from the fetcher ------------------------------------------------------------------------ */
+
+int feed_open_batch(struct feeds *feeds, const struct batch_view *batch, struct record_reader *ret)
+{
+    struct bytes records;
+    int r = batch_records(batch, &feeds->compressor, INPUT_READER_UNPACKED_MAX, &records);
+    if (r == 0)
+        record_reader_init(ret, batch, records);
+    return r;
+}
+
+static int take_batch(
+    struct feeds *feeds, struct feed *feed, const struct batch_view *batch, int64_t *chunk_end)
+{
+    struct record_reader reader;
+    int r = feed_open_batch(feeds, batch, &reader);
+    for (struct record_view record; r == 0 && record_next(&reader, &record);) {
+        if (record.offset_delta < 0 || record.offset_delta > batch->last_offset_delta)
+            return -EBADMSG;
+        take_record(feeds, feed, &record, chunk_end);
+    }
+    return r ? r : record_reader_end(&reader);
+}
+
+/* Replace a chunk of an internal topic by one without its statements, or by NULL. */
+static int take_statements(
+    struct feeds *feeds, struct feed *feed, struct buffer **chunk, int64_t *chunk_end)
+{
+    struct bytes batches = buffer_bytes(*chunk);
+    int r = 0;
+    for (struct batch_view batch; r == 0 && batch_next(&batches, &batch) == BATCH_OK;)
+        r = take_batch(feeds, feed, &batch, chunk_end);
+    buffer_unref(*chunk);
+    *chunk = finish_chunk(feeds, r);
+    return r;
+}
+
+static rd_kafka_resp_err_t read_fetched(
+    struct feeds *feeds, struct feed *feed, struct buffer **ret, int64_t *ret_end)
+{
+    struct fetcher_partition *fetched = &feed->fetched;
+    *ret = fetched->batches;
+    *ret_end = fetched->batches_end;
+    fetched->batches = NULL;
+    if (*ret && feed->writers && take_statements(feeds, feed, ret, ret_end))
+        return RD_KAFKA_RESP_ERR__BAD_MSG;
+    feed->next_offset = fetched->next_offset;
+    feed->at_end = fetched->at_end;
+    if (fetched->high_watermark >= 0)
+        feed->end_offset = fetched->high_watermark;
+    if (*ret || !fetched->unsupported)
+        return *ret ? RD_KAFKA_RESP_ERR_NO_ERROR : fetched->error;
+    job_log(LOG_INFO, "librdkafka reads %s-%d, because its broker or its records are old",
+        feed->topic, feed->partition);
+    feed_stop(feeds, feed);
+    return start_queue(feeds, feed);
+}
+
+rd_kafka_resp_err_t feed_read(
+    struct feeds *feeds, struct feed *feed, struct buffer **ret, int64_t *ret_end)
+{
+    return feed->fetching ? read_fetched(feeds, feed, ret, ret_end)
+                          : read_queue(feeds, feed, ret, ret_end);
 }

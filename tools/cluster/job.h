@@ -73,6 +73,9 @@ int client_open(struct session *session, rd_kafka_type_t type, rd_kafka_conf_t *
     const struct client_setting *settings) MUST_CHECK;
 /* Return whether an error comes again until the user changes rights, settings or the processor. */
 bool client_error_is_permanent(rd_kafka_resp_err_t error);
+/* Ask for the metadata of a topic. After success it has this one topic; the caller destroys it. */
+rd_kafka_resp_err_t client_metadata(rd_kafka_t *rk, const char *topic, int timeout_ms,
+    const struct rd_kafka_metadata **ret) MUST_CHECK;
 /* Ask for the number of partitions of a topic. */
 rd_kafka_resp_err_t client_partitions(
     rd_kafka_t *rk, const char *topic, int timeout_ms, int32_t *ret) MUST_CHECK;

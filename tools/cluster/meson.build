@@ -1,5 +1,8 @@
 # `millrace process run -b`, a part of millrace-client: see README.md.
+attempt_log_source = files('attempt_log.c')
+committed_source = files('committed.c')
 snapshot_source = files('snapshot.c')
-tools_client_main += snapshot_source + files('attempt.c', 'changelogs.c', 'clients.c', 'feed.c', 'job.c', 'layout.c',
-  'member.c', 'metrics.c', 'positions.c', 'restore.c', 'service.c', 'steps.c', 'transaction.c', 'worker.c',
+tools_client_main += attempt_log_source + committed_source + snapshot_source + files('attempt.c', 'changelogs.c',
+  'clients.c', 'feed.c', 'fetch.c', 'fetcher.c', 'job.c', 'layout.c', 'leaders.c', 'member.c', 'metrics.c',
+  'positions.c', 'restore.c', 'service.c', 'steps.c', 'transaction.c', 'worker.c',
   '../../broker/log_line.c', '../../broker/notify.c')

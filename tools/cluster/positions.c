@@ -10,23 +10,32 @@ enum { SEARCH_OFFSETS = 16, SEARCH_GROWTH = 16 };
 
 /* ---- the saved task -------------------------------------------------------------------------- */
 
+struct search {
+    struct attempt *attempt;
+    struct out *value;
+};
+
 /* Keep the value of the last record of a chunk that is a saved task. */
 static int keep_last(void *context, struct buffer *chunk, int64_t end)
 {
-    struct out *value = context;
+    const struct search *search = context;
+    struct attempt *attempt = search->attempt;
     struct bytes batches = buffer_bytes(chunk);
-    for (struct batch_view batch; batch_next(&batches, &batch) == BATCH_OK;) {
+    int r = 0;
+    for (struct batch_view batch; r == 0 && batch_next(&batches, &batch) == BATCH_OK;) {
         struct record_reader reader;
-        record_reader_init(&reader, &batch, batch.records);
-        for (struct record_view record; record_next(&reader, &record);) {
+        r = feed_open_batch(&attempt->feeds, &batch, &reader);
+        for (struct record_view record; r == 0 && record_next(&reader, &record);) {
             if (!bytes_equal_text(record.key, SAVED_TASK_KEY))
                 continue;
-            value->len = 0;
-            out_bytes(value, record.value.data, record.value.len);
+            search->value->len = 0;
+            out_bytes(search->value, record.value.data, record.value.len);
         }
+        r = r ? r : record_reader_end(&reader);
     }
     buffer_unref(chunk);
-    return 0;
+    return r ? attempt_error(attempt, attempt->processor->checkpoints, RD_KAFKA_RESP_ERR__BAD_MSG)
+             : 0;
 }
 
 /* Find the newest saved task. Markers and aborted records can follow it, so the search begins at
@@ -39,7 +48,7 @@ static int read_saved(struct attempt *attempt, struct out *value)
     for (int64_t from = high, count = SEARCH_OFFSETS; r == 0 && !value->len && from > low;) {
         feed.next_offset = from = high - low > count ? high - count : low;
         feed.end_offset = high;
-        r = restore_read(attempt, &feed, keep_last, value);
+        r = restore_read(attempt, &feed, keep_last, &(struct search){ attempt, value });
         count = count < INT64_MAX / SEARCH_GROWTH ? count * SEARCH_GROWTH : INT64_MAX;
     }
     return r;
@@ -145,7 +154,8 @@ static int read_offsets(struct attempt *attempt, rd_kafka_topic_partition_list_t
         if (client_error_is_permanent(error))
             return attempt_error(attempt, "reading the offsets of the group", error);
         attempt_log_wait(attempt, &warn_ns,
-            "the offsets of its group, which an open transaction can block", error);
+            "the offsets of its group, which an open transaction can block",
+            rd_kafka_err2str(error));
         (void)rd_kafka_poll(attempt->consumer.rk, WORKER_POLL_MS);
     }
     return offsets->cnt ? -ECANCELED : 0;

@@ -13,13 +13,15 @@ int restore_read(struct attempt *attempt, struct feed *feed,
         struct buffer *chunk;
         int64_t end;
         r = attempt_must_stop(attempt) ? -ECANCELED : attempt_read(attempt, feed, &chunk, &end);
+        if (r == 0 && feed->next_offset < end_offset)
+            (void)fetcher_send(&attempt->feeds.fetcher);
         if (r == 0 && chunk)
             r = each(context, chunk, end);
         else if (r == 0 && feed->next_offset < end_offset)
             attempt_wait(attempt, INT64_MAX);
         (void)rd_kafka_poll(attempt->consumer.rk, 0);
     }
-    feed_stop(feed);
+    feed_stop(&attempt->feeds, feed);
     return r;
 }
 

@@ -1,8 +1,8 @@
 /*
  * The loop of an attempt: passes records to the task, runs its steps, and commits. See worker.h.
  *
- * A transaction stays open for commit.interval.ms while there is work. If there is none, it is
- * committed at once, but at most one in this time.
+ * A transaction stays open for commit.interval.ms while there is work, which includes records that
+ * are still being fetched. If there is none, it is committed at once, but at most one in this time.
  */
 #include <errno.h>
 
@@ -106,18 +106,24 @@ static int update_globals(struct attempt *attempt, bool *ret_ready)
 
 /* ---- steps ----------------------------------------------------------------------------------- */
 
-/* Update the time of the task. Returns when it changes next. */
+/* Update the time of the task. Returns when it changes next. The clock of the activity stops while
+ * records can have arrived unnoticed, as during a slow commit: that time is no silence. */
 static int64_t update_time(struct attempt *attempt, int64_t now)
 {
     const struct task *task = attempt->own.task;
     int64_t wall_ms = job_wall_ms();
+    int64_t known_ns = int64_min(now, fetcher_known_until(&attempt->feeds.fetcher));
+    if (known_ns > attempt->activity_ns)
+        attempt->activity_ns = known_ns;
+    int64_t lag_ns = now - attempt->activity_ns;
     for (size_t i = 0; i < task->input_count; i++)
         attempt->activity.inputs[i].consumed =
             !task->inputs[i].stored && !task->inputs[i].reader.chunks_held;
     struct activity_change timer = activity_wall_timer(task, now, wall_ms);
-    struct activity_change change = activity_update(&attempt->activity, now, wall_ms);
+    struct activity_change change = activity_update(
+        &attempt->activity, attempt->activity_ns, wall_ms - lag_ns / CLOCK_NS_PER_MS);
     attempt->own.step_needed |= timer.step_needed || change.step_needed;
-    return int64_min(timer.next_ns, change.next_ns);
+    return lag_ns ? timer.next_ns : int64_min(timer.next_ns, change.next_ns);
 }
 
 static int run_step(struct attempt *attempt, int64_t now)
@@ -140,11 +146,12 @@ static int run_step(struct attempt *attempt, int64_t now)
 /* ---- commits --------------------------------------------------------------------------------- */
 
 /* Return whether the readers of the task's internal topics need a new statement. */
-static bool find_statement(const struct attempt *attempt, int64_t now, struct writer_statement *ret)
+static bool find_statement(const struct attempt *attempt, struct writer_statement *ret)
 {
     if (!activity_has_readers(&attempt->processor->settings))
         return false;
-    *ret = activity_statement(&attempt->activity, false, attempt->stated.time, now);
+    *ret =
+        activity_statement(&attempt->activity, false, attempt->stated.time, attempt->activity_ns);
     ret->task_count = attempt->processor->layout.tasks;
     return !attempt->stated.task_count || ret->idle != attempt->stated.idle ||
            (!ret->idle && ret->time != attempt->stated.time);
@@ -183,7 +190,7 @@ static int commit(struct attempt *attempt, int64_t now)
     int r = 0;
     if (converts(attempt->own.task))
         return 0;
-    if (find_statement(attempt, now, &statement)) {
+    if (find_statement(attempt, &statement)) {
         r = transaction_add_statement(attempt, &statement);
         attempt->stated = statement;
     }
@@ -200,7 +207,10 @@ static int commit(struct attempt *attempt, int64_t now)
 /* Return when the next commit is due. */
 static int64_t commit_time(const struct attempt *attempt, bool works)
 {
+    const struct task *task = attempt->own.task;
     int64_t ms = attempt->processor->settings.commit_interval_ms;
+    for (size_t i = 0; i < task->input_count; i++)
+        works |= task->inputs[i].stored;
     return clock_after_ms(
         works && attempt->in_transaction ? attempt->began_ns : attempt->committed_ns,
         ms ? ms : COMMIT_MS);
@@ -211,10 +221,13 @@ static int take_turn(struct attempt *attempt, int64_t *ret_wait_ns)
 {
     bool ready;
     check_cluster(attempt);
+    (void)fetcher_receive(&attempt->feeds.fetcher, -1, 0);
     int r = update_globals(attempt, &ready);
     *ret_wait_ns = attempt->globals.task && attempt->globals.step_needed ? 0 : INT64_MAX;
     if (r == 0 && ready)
         r = fill_inputs(attempt, &attempt->own);
+    if (r == 0) /* the brokers work on these requests during the step */
+        (void)fetcher_send(&attempt->feeds.fetcher);
     if (r || !ready)
         return r;
     int64_t now = job_now_ns(), next_ns = update_time(attempt, now);

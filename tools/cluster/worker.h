@@ -32,7 +32,7 @@ enum {
     WORKER_STOP_MS = 5000, /* how long a worker that must stop tries to commit */
     WORKER_POLL_MS = 100,
     WORKER_WARN_MS = 30000,
-    /* What librdkafka fetches ahead for each partition. */
+    /* The limits of the fetched records of each partition. */
     WORKER_QUEUE_RECORDS = 100000,
     WORKER_QUEUES_BYTES = 64 << 20, /* for all of them */
     WORKER_QUEUE_BYTES_MIN = 2 << 20,
@@ -102,6 +102,7 @@ struct attempt {
     size_t queue_bytes;
     struct fed_task own, globals; /* globals.task NULL: there are no global tables */
     struct activity activity;
+    int64_t activity_ns;                  /* its clock: see update_time */
     struct attempt_changelog *changelogs; /* in the order of the stores */
     rd_kafka_topic_t **targets;           /* then the topic of the saved task */
     struct out checkpoint;                /* of the last write batch */
@@ -114,9 +115,15 @@ struct attempt {
     bool unreachable; /* the cluster has not answered the last question */
 };
 
-/* attempt.c: set the reason, and return `status`. */
+/* attempt_log.c: set the reason, and return `status`. */
 int attempt_fail(struct attempt *attempt, int status, const char *format, ...) PRINTF_LIKE(3, 4);
-/* Set the reason "WHAT: ERROR". Returns -EIO if the error is permanent, otherwise -EAGAIN. */
+/* Log a warning in each WORKER_WARN_MS in which a request fails again and again. *next_ns is 0 at
+ * its first failure. */
+void attempt_log_wait(
+    const struct attempt *attempt, int64_t *next_ns, const char *what, const char *why);
+
+/* attempt.c: set the reason "WHAT: ERROR". Returns -EIO if the error is permanent, otherwise
+ * -EAGAIN. */
 int attempt_error(struct attempt *attempt, const char *what, rd_kafka_resp_err_t error);
 static inline bool attempt_must_stop(const struct attempt *attempt)
 {
@@ -124,10 +131,6 @@ static inline bool attempt_must_stop(const struct attempt *attempt)
 }
 /* Wait until records arrive, the worker must stop, or `until_ns`; at most WORKER_POLL_MS. */
 void attempt_wait(struct attempt *attempt, int64_t until_ns);
-/* Log a warning in each WORKER_WARN_MS in which a request fails again and again. *next_ns is 0 at
- * its first failure. */
-void attempt_log_wait(
-    const struct attempt *attempt, int64_t *next_ns, const char *what, rd_kafka_resp_err_t error);
 /* Ask for the offsets of the first record, and after the last committed one. */
 int attempt_range(struct attempt *attempt, const char *topic, int32_t partition, int64_t *ret_low,
     int64_t *ret_high) MUST_CHECK;

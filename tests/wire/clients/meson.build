@@ -19,6 +19,7 @@ client_tests = {
   'cli_client': 300,
   'cli_records': 300,
   'clients': 600,
+  'cluster_fetch': 600,
   'cluster_runner': 600,
   'console': 300,
   'console_page': 300,
@@ -61,7 +62,8 @@ client_tests = {
 }
 # The broker gets from these what it gets from the other tests, so tools/check leaves the suite `commands` out of the
 # build with sanitizers.
-command_tests = ['cli_admin', 'cli_bench', 'cli_client', 'cli_records', 'console_page', 'top', 'volume']
+command_tests = ['cli_admin', 'cli_bench', 'cli_client', 'cli_records', 'cluster_fetch', 'console_page', 'top',
+  'volume']
 foreach name, seconds : client_tests
   test(name, python, args: files(name + '.py'), suite: name in command_tests ? ['wire', 'commands'] : ['wire'],
     protocol: 'tap', env: wire_env, depends: client_programs + example_modules, timeout: seconds,
