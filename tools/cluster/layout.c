@@ -67,7 +67,7 @@ static int create_topic(
     struct session *session, const char *name, int32_t partitions, const char *const *configs)
 {
     for (bool any_time = true;; any_time = false) {
-        rd_kafka_event_t *event;
+        rd_kafka_event_t *event = NULL;
         size_t count;
         int code = request_topic(session, name, partitions, configs, any_time, &event);
         if (code)
@@ -88,23 +88,28 @@ static int create_topic(
     }
 }
 
-/* Find the partitions of a topic. If `configs` is not NULL, a missing topic is created with
- * `partitions`. Returns an exit code. */
-static int open_topic(struct session *session, const char *name, int32_t partitions,
-    const char *const *configs, int32_t *ret)
+/* Find the partitions of a topic. `may_be_new`: wait if a broker does not know it yet. Returns an
+ * exit code. */
+static int find_topic(struct session *session, const char *name, bool may_be_new, int32_t *ret)
 {
     const struct rd_kafka_metadata *metadata;
-    int code = EXIT_DONE;
-    if (configs && client_partitions(session->rk, name, session_timeout_ms(session), ret) ==
-                       RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART)
-        code = create_topic(session, name, partitions, configs);
-    if (!code)
-        code = session_topic(session, name, configs != NULL, &metadata);
+    int code = session_topic(session, name, may_be_new, &metadata);
     if (code)
         return code;
     *ret = metadata->topics[0].partition_cnt;
     rd_kafka_metadata_destroy(metadata);
     return EXIT_DONE;
+}
+
+/* Find the partitions of a topic, which is created with `partitions` if it is missing. */
+static int open_topic(struct session *session, const char *name, int32_t partitions,
+    const char *const *configs, int32_t *ret)
+{
+    int code = EXIT_DONE;
+    if (client_partitions(session->rk, name, session_timeout_ms(session), ret) ==
+        RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART)
+        code = create_topic(session, name, partitions, configs);
+    return code ? code : find_topic(session, name, true, ret);
 }
 
 /* Create a target if it is missing, and read how large its record batches can be. */
@@ -206,6 +211,16 @@ static int open_outputs(
     return code;
 }
 
+static bool is_written(const struct job *job, const char *topic)
+{
+    bool found = false;
+    for (size_t i = 0; i < job->processor_count; i++) {
+        for (size_t j = 0; j < job->processors[i].settings.output_count; j++)
+            found |= strcmp(job->processors[i].targets[j], topic) == 0;
+    }
+    return found;
+}
+
 /* Complete the layout of a processor whose inputs exist. */
 static int open_processor(struct session *session, struct job_processor *processor)
 {
@@ -214,7 +229,8 @@ static int open_processor(struct session *session, struct job_processor *process
     int32_t most = 1;
     int code = EXIT_DONE;
     for (size_t i = 0; !code && i < settings->input_count; i++) {
-        code = open_topic(session, settings->inputs[i], 0, NULL, &layout->inputs[i]);
+        const char *topic = settings->inputs[i];
+        code = find_topic(session, topic, is_written(processor->job, topic), &layout->inputs[i]);
         most = !is_global(settings, i) && layout->inputs[i] > most ? layout->inputs[i] : most;
     }
     if (!code && client_partitions(session->rk, processor->checkpoints, session_timeout_ms(session),

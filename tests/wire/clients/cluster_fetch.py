@@ -23,7 +23,7 @@ from cluster_runner import AT_ONCE, DIRECTORY, EXAMPLES, WAIT_S, Copy, Job, coun
 from two_brokers import TwoBrokers
 
 TRANSACTIONAL = 0x10
-OFFSET_OUT_OF_RANGE, TOPIC_AUTHORIZATION_FAILED, STORAGE_ERROR = 1, 29, 56
+OFFSET_OUT_OF_RANGE, UNKNOWN_TOPIC, TOPIC_AUTHORIZATION_FAILED, STORAGE_ERROR = 1, 3, 29, 56
 LOGIN = ["security.protocol=SASL_PLAINTEXT", "sasl.mechanisms=PLAIN", "sasl.username=ada", "sasl.password=hush"]
 
 
@@ -147,6 +147,18 @@ def test_partitions_follow_their_leaders_also_from_a_broker_that_hangs():
         assert sorted(job.results(45)) == counted(9, "x1", "x2", "x3", "x4", "x5")
         released.set()
         assert "goes back" not in copy.log(), copy.log()
+
+
+def test_the_start_waits_for_a_broker_that_does_not_know_a_new_topic_yet():
+    job, known = Job(plugin("words.c"), {"lines": 1}, "word-counts", pair()), [True, False, False]
+
+    def forget(topic):
+        if known and topic["Name"].endswith("-repartition") and not topic["ErrorCode"] and not known.pop(0):
+            topic.update(ErrorCode=UNKNOWN_TOPIC, Partitions=[])
+    job.broker.on_topic = forget
+    with Copy(job) as copy:
+        copy.wait_for("gets the tasks|there is no topic")
+        assert not known and "there is no topic" not in copy.log()
 
 
 def test_an_old_empty_response_is_no_proof_of_a_silence():

@@ -30,7 +30,7 @@ def framed(data: bytes) -> bytes:
 
 class TwoBrokers:
     """`on_fetch(node, topic, partition)` can change a partition of a response, block, or raise OSError to close the
-    connection. `node` is 0 or 1."""
+    connection. `node` is 0 or 1. `on_topic(topic)` can change a topic of the metadata."""
 
     def __init__(self, settings: dict[str, typing.Any]) -> None:
         self.listeners = [socket.create_server(("127.0.0.1", 0)) for _ in range(2)]
@@ -40,6 +40,7 @@ class TwoBrokers:
         self.moved: set[tuple[str, int]] = set()
         self.fetch_version_max = FETCH_BY_NAME_MAX
         self.on_fetch: typing.Callable[[int, str, Answer], None] = lambda node, topic, partition: None
+        self.on_topic: typing.Callable[[Answer], None] = lambda topic: None
         for node in range(2):
             threading.Thread(target=self.accept, args=(node,), daemon=True).start()
 
@@ -74,6 +75,7 @@ class TwoBrokers:
     def metadata(self, _: int, answer: Answer) -> None:
         answer["Brokers"].append({**answer["Brokers"][0], "NodeId": SECOND_ID, "Port": self.ports[1]})
         for topic in answer["Topics"]:
+            self.on_topic(topic)
             for partition in topic["Partitions"]:
                 if (topic["Name"], partition["PartitionIndex"]) in self.moved:
                     partition.update(LeaderId=SECOND_ID, ReplicaNodes=[SECOND_ID], IsrNodes=[SECOND_ID])
