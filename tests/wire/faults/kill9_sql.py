@@ -72,7 +72,7 @@ def test_tables_equal_the_stored_records() -> None:
         sql(broker, DECLARATIONS + ";".join(f"CREATE TABLE {name} {properties} AS {select} {emit}"
                                             for name, properties, select, emit in QUERIES))
         for _ in range(ROUNDS):
-            time.sleep(dice.uniform(0.02, 0.2))
+            time.sleep(dice.uniform(0.02, 0.2) if inside else 0)  # a fast machine is done after 0.2 s
             inside += any(lags(broker))
             broker.kill9()
             broker.start()
