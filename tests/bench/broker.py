@@ -125,10 +125,14 @@ def client(*words):
 
 def warm(megabytes):
     """Touch memory and give it back. Where a balloon takes free pages from the guest the first touch of a page
-    costs more than everything a broker does; it would be charged to whoever is measured first."""
-    with mmap.mmap(-1, megabytes << 20) as memory:
-        for at in range(0, megabytes << 20, 4096):
-            memory[at] = 1
+    costs more than everything a broker does; it would be charged to whoever is measured first. The kernel takes small
+    pages and the large folios of its page cache from different free blocks, so both sizes are touched."""
+    for advice in (mmap.MADV_NOHUGEPAGE, mmap.MADV_HUGEPAGE):
+        with mmap.mmap(-1, megabytes << 20, flags=mmap.MAP_PRIVATE) as memory:
+            with contextlib.suppress(OSError):  # a kernel without huge pages
+                memory.madvise(advice)
+            for at in range(0, megabytes << 20, 4096):
+                memory[at] = 1
 
 
 def measured(broker, *words):
