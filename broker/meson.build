@@ -75,6 +75,7 @@ broker_sources = files(
   'network/held_sockets.c',
   'network/listener.c',
   'network/listener_tls.c',
+  'network/low_water.c',
   'network/socket.c',
   'network/socket_tls.c',
   'network/wakeup.c',

@@ -438,6 +438,7 @@ int listeners_bind(struct listeners *listeners, const struct broker_config *conf
     list_init(&listeners->dirty);
     list_init(&listeners->handshakes);
     list_init(&listeners->unfinished);
+    low_waters_init(&listeners->low_waters, platform);
     listeners->slow_handshakes.fire = handshakes_resume;
     listeners->addresses = mem_zalloc(ADDRESS_BUCKETS, sizeof(*listeners->addresses));
     listeners->items = mem_zalloc(config->listener_count + 1, sizeof(*listeners->items));
@@ -534,6 +535,7 @@ int listeners_start(struct listeners *listeners, struct broker *broker)
 void listeners_stop(struct listeners *listeners)
 {
     held_sockets_close(&listeners->held);
+    low_waters_done(&listeners->low_waters);
     if (timer_is_set(&listeners->slow_handshakes))
         timer_cancel(listeners->platform->timers, &listeners->slow_handshakes);
     for (size_t i = 0; i < listeners->count; i++) {

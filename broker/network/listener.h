@@ -18,6 +18,7 @@
 #include <uv.h>
 
 #include "broker/network/held_sockets.h"
+#include "broker/network/low_water.h"
 #include "broker/request/broker.h"
 #include "broker/request/connection.h"
 #include "storage/segment/file_range.h"
@@ -68,7 +69,8 @@ struct listeners {
     struct resolved_limit *limits; /* max.connections.per.ip.overrides, with resolved addresses */
     size_t limit_count;
     struct accept_rate rate;
-    struct held_sockets held;  /* connections above the quota of their address */
+    struct held_sockets held; /* connections above the quota of their address */
+    struct low_waters low_waters;
     struct list sockets;       /* all open connections (struct socket) */
     struct list dirty;         /* sockets with output to send (struct socket) */
     struct list handshakes;    /* steps of TLS handshakes that wait for a thread (socket_tls.c) */

@@ -27,7 +27,7 @@
 #include "protocol/base/scope.h"
 
 enum {
-    READ_BUDGET = 256 * 1024,       /* bytes read per event; then it is the next socket's turn */
+    READ_BUDGET = 512 * 1024,       /* bytes read per event; then it is the next socket's turn */
     WRITE_BUDGET = 4 * 1024 * 1024, /* bytes sent per turn */
     IOV_COUNT = 64,
 };
@@ -186,6 +186,15 @@ static int socket_receive(struct socket *socket)
     return 0;
 }
 
+/* Let the socket become readable when the rest of the next request has arrived. */
+static void socket_set_low_water(struct socket *socket)
+{
+    size_t missing = connection_missing_input(socket->connection);
+    if (socket->tls)
+        missing = socket_tls_missing_input(socket, missing);
+    low_water_set(&socket->listener->owner->low_waters, &socket->low_water, missing);
+}
+
 struct socket_event {
     struct socket *socket;
     int status, events;
@@ -208,6 +217,8 @@ static void handle_event(void *context)
     }
     if (!status && readable && !socket->paused)
         status = socket_receive(socket);
+    if (!status)
+        socket_set_low_water(socket);
     if (!status && (event->events & UV_WRITABLE))
         status = socket_send(socket);
     if (status)
@@ -239,6 +250,7 @@ void socket_close(struct socket *socket)
     connection_destroy(connection);
     list_remove(&socket->link);
     list_remove(&socket->dirty_link);
+    low_water_done(&socket->low_water);
     listener_connection_closed(socket->listener, socket->address);
     uv_close((uv_handle_t *)&socket->poll, socket_closed);
     if (socket->tls) {
@@ -294,6 +306,7 @@ int socket_open(int fd, struct listener *listener, struct address_count *address
     (void)snprintf(name, sizeof(name), strchr(host, ':') ? "[%s]:%d" : "%s:%d", host, port);
     (void)snprintf(client_host, sizeof(client_host), "/%s", host);
     socket->fd = fd;
+    low_water_init(&socket->low_water, fd);
     socket->listener = listener;
     socket->address = address;
     socket->transport = (struct transport){

@@ -25,6 +25,7 @@ struct socket {
     struct address_count *address;
     struct list link, dirty_link; /* in listeners->sockets and listeners->dirty */
     int fd;
+    struct low_water low_water;
     int events;             /* those for which the descriptor is polled now */
     struct socket_tls *tls; /* NULL: a listener without TLS */
     bool paused, wants_write;

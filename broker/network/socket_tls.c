@@ -431,6 +431,12 @@ int socket_tls_receive(struct socket *socket)
     return status;
 }
 
+size_t socket_tls_missing_input(const struct socket *socket, size_t plain)
+{
+    size_t received = socket->tls->partial ? RECORD : 0;
+    return socket->tls->buffered || plain < received ? 0 : plain - received;
+}
+
 /* Return the next bytes to send, at most one record. If they are in several pieces, copy them to
  * `copy`. */
 static struct bytes next_output(struct connection *connection, uint8_t copy[RECORD])

@@ -29,6 +29,8 @@ int socket_tls_events(const struct socket *socket);
 /* Continue the handshake or read and handle input. Returns 0, or -errno if the connection must be
  * closed. */
 int socket_tls_receive(struct socket *socket) MUST_CHECK;
+/* Return how many bytes the socket must at least receive until `plain` more can be decrypted. */
+size_t socket_tls_missing_input(const struct socket *socket, size_t plain);
 /* Send output. Returns 1 if all output was sent, 0 if some is left, or -errno if the connection
  * must be closed. */
 int socket_tls_send(struct socket *socket) MUST_CHECK;

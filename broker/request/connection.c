@@ -417,6 +417,13 @@ void connection_reserve(struct connection *connection, uint8_t **ret_data, size_
     }
 }
 
+size_t connection_missing_input(const struct connection *connection)
+{
+    if (connection->paused || login_is_pending(connection))
+        return 0;
+    return frame_input_wanted(&connection->input);
+}
+
 int connection_received(struct connection *connection, size_t len)
 {
     connection->active_ns = now_ns(connection);

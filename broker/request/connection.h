@@ -75,6 +75,9 @@ void connection_reserve(struct connection *connection, uint8_t **ret_data, size_
 /* Handle `len` bytes that were written to the memory of connection_reserve. Returns -errno after an
  * error, which is already logged: close the transport. */
 int connection_received(struct connection *connection, size_t len) MUST_CHECK;
+/* Return how many bytes must at least arrive until the next request is complete. Returns 0 while
+ * the connection is paused or its client has not logged in. */
+size_t connection_missing_input(const struct connection *connection);
 /* For tests: pass bytes to the connection as a socket does, until it is paused. *ret_taken is the
  * number of bytes that the connection has accepted. */
 int connection_input(

@@ -159,6 +159,7 @@ unit_tests = {
   'broker/log_line': [broker_dep],
   'broker/login': [client_dep],
   'broker/login_work': [client_dep, digests_dep],
+  'broker/low_water': [broker_dep],
   'broker/metrics': [broker_dep],
   'broker/offset_expiry': [client_dep],
   'broker/partition_set': [broker_dep],
