@@ -250,7 +250,10 @@ static void wal_begin_file(struct wal *wal)
     };
     wal_file_header_encode(wal_ring_at(wal, wal->appended), &slot->header);
     wal->appended += WAL_BLOCK;
-    wal->stats.wraps++;
+    /* When all of the ring was used, huge pages take no more memory, and make a direct write
+     * cheaper. The kernel changes the pages in the background, if it has huge pages. */
+    if (++wal->stats.wraps == 2)
+        (void)madvise(wal->ring, wal->file_bytes, MADV_HUGEPAGE);
     wal->is_crowded = wal_files_count(&wal->files, WAL_SLOT_USED) > wal->config.files_max / 2;
 }
 
