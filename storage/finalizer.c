@@ -33,20 +33,31 @@ struct finalizer_job {
     /* the segment already has a digest; the new footer must have the same digest */
     bool has_digest;
     uint64_t digest; /* the existing digest */
+    bool early;      /* `footer` has all batches already */
     bool written;    /* the job has started to write the footer */
     int status;
 };
 
 /* ---- in the worker pool ---------------------------------------------------------------------- */
 
+static int finalizer_job_build_footer(struct finalizer_job *job)
+{
+    if (job->early) {
+        footer_finish(&job->footer, job->reader.end_offset);
+        return 0;
+    }
+    int status = job->disk->table->open(job->disk, job->path, DISK_READ, &job->reader.file);
+    if (status < 0)
+        return status;
+    status = verify_all(&job->verifier, &job->footer);
+    job->disk->table->close(job->reader.file);
+    return status;
+}
+
 static void finalizer_job_run(struct work_job *work)
 {
     struct finalizer_job *job = container_of(work, struct finalizer_job, work);
-    job->status = job->disk->table->open(job->disk, job->path, DISK_READ, &job->reader.file);
-    if (job->status < 0)
-        return;
-    job->status = verify_all(&job->verifier, &job->footer);
-    job->disk->table->close(job->reader.file);
+    job->status = finalizer_job_build_footer(job);
     if (job->status == 0 && job->has_digest && job->footer.digest != job->digest)
         job->status = -EBADMSG;
     if (job->status == 0) {
@@ -168,7 +179,9 @@ static void finalizer_job_start(struct storage *storage, struct segment *segment
     job->directory = log_directory(log);
     job->has_digest = meta->flags & SEGMENT_HAS_DIGEST;
     job->digest = meta->digest;
-    footer_init(&job->footer, meta->base_offset, log_index_step(log));
+    job->early = early_footer_take(&storage->finalizer.early_footers, segment, &job->footer);
+    if (!job->early)
+        footer_init(&job->footer, meta->base_offset, log_index_step(log));
     log_each_aborted(log, meta->base_offset, INT64_MAX, finalizer_job_add_aborted, job);
     segment->users++;
     log_hold(log);
@@ -210,6 +223,7 @@ bool finalizer_idle(const struct storage *storage)
 void finalizer_init(struct storage *storage)
 {
     list_init(&storage->finalizer.todo);
+    early_footers_init(&storage->finalizer.early_footers);
     storage->finalizer.timer.fire = finalizer_timer_fired;
 }
 

@@ -1,10 +1,11 @@
 /*
- * finalizer.h - finalizes sealed segments: verifies them, writes their footer (footer.h), and
- * stores the footer's digest in the segment's metadata. Only for files in storage/.
+ * finalizer.h - finalizes sealed segments: writes their footer (footer.h), and stores the footer's
+ * digest in the segment's metadata. Only for files in storage/.
  *
  * A segment is sealed when the log has started a new one. When all bytes of the sealed segment are
- * in its file, a worker job reads and verifies every batch, then writes and syncs the footer. The
- * next checkpoint contains the digest. One segment is finalized at a time.
+ * in its file, a worker job writes and syncs the footer. Unless write-back has built the footer
+ * (early_footer.h), the job first reads and verifies every batch. The next checkpoint contains the
+ * digest. One segment is finalized at a time.
  *
  * No read or append waits for the finalizer: if a segment has no footer, readers verify its batches
  * one by one. A start queues all sealed segments that have no digest. If a reader finds that a
@@ -18,6 +19,7 @@
 
 #include "protocol/base/list.h"
 #include "storage/platform/timers.h"
+#include "storage/segment/early_footer.h"
 
 struct segment;
 struct storage;
@@ -30,6 +32,7 @@ struct finalizer {
     struct finalizer_job *running; /* the job in the worker pool, or NULL */
     bool paused;                   /* a job failed with a temporary error; `timer` ends the pause */
     struct timer timer;
+    struct early_footers early_footers;
 };
 
 void finalizer_init(struct storage *storage);

@@ -51,6 +51,7 @@ static void segment_free(struct segment *segment)
     file_cache_remove(&storage->file_cache, segment);
     list_remove(&segment->dirty);
     list_remove(&segment->finalizer_link);
+    early_footer_drop(&storage->finalizer.early_footers, segment);
     segment_destroy(segment);
 }
 

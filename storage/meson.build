@@ -16,6 +16,7 @@ storage_sources = files(
   'platform/platform.c',
   'platform/read_file.c',
   'platform/timers.c',
+  'segment/early_footer.c',
   'segment/epochs.c',
   'segment/file_cache.c',
   'segment/footer.c',

@@ -4,7 +4,7 @@
  *  - writeback_step takes the log with the oldest unwritten records from the heap `ready`. The
  *    log's unwritten records for one segment form a run. A job writes one or more runs.
  *  - writeback_job_run, in the worker pool, creates the directory and the file if needed, reserves
- *    disk blocks for later writes, and writes the records.
+ *    disk blocks for later writes, writes the records, and adds them to the segment's footer.
  *  - writeback_job_done updates the segments, and releases the ring up to the oldest record that is
  *    not written yet.
  *
@@ -36,7 +36,8 @@ struct run {
     char *path;             /* path of the file if the job must open it, else NULL */
     struct iovec *iov;
     int iov_count;
-    uint32_t entries; /* number of ring entries to write */
+    struct footer *footer; /* gets the batches when they are written; may be NULL */
+    uint32_t entries;      /* number of ring entries to write */
     uint64_t position, len;
     uint64_t allocate; /* disk blocks to reserve, in bytes from `position` on */
     bool fresh;        /* create the file, or truncate an old file of this name */
@@ -130,6 +131,8 @@ static int writeback_run_write(struct disk *disk, struct run *run)
         disk->table->close(run->file);
         run->file = NULL;
     }
+    if (status == 0 && run->footer)
+        early_footer_add(run->footer, run->iov, run->iov_count);
     return status;
 }
 
@@ -381,6 +384,8 @@ static void writeback_run_start(struct storage *storage, struct writeback_job *j
     struct segment *segment = log_unwritten_segment(log);
     *run = (struct run){ .log = log, .segment = segment, .file = segment->file };
     run->position = segment->written;
+    run->footer = early_footer_continue(
+        &storage->finalizer.early_footers, segment, clock_monotonic_ns(storage->platform->clock));
     writeback_run_gather(storage, run);
     writeback_run_prepare(storage, run);
     job->len += run->len;

@@ -4,6 +4,8 @@
 
 #include <errno.h>
 #include <string.h>
+/* The state of a hash is in our own memory, so its layout must be that of the functions. */
+#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 #include "protocol/base/mem.h"
@@ -59,35 +61,39 @@ uint64_t footer_extent(const void *data, size_t len)
     return XXH3_64bits(data, len);
 }
 
-static void footer_add_extent(struct footer *footer, const void *data, size_t len)
+/* Return the state of the hash of the incomplete extent. It needs more alignment than mem_alloc
+ * gives. */
+static XXH3_state_t *pending_hash(struct footer *footer)
+{
+    const size_t alignment = _Alignof(XXH3_state_t);
+    if (!footer->pending)
+        footer->pending = mem_zalloc(1, sizeof(XXH3_state_t) + alignment);
+    return (void *)((uint8_t *)footer->pending + -(uintptr_t)footer->pending % alignment);
+}
+
+static void footer_end_extent(struct footer *footer)
 {
     mem_grow(footer->extents, &footer->extent_capacity, footer->extent_count + 1);
-    footer->extents[footer->extent_count++] = footer_extent(data, len);
+    footer->extents[footer->extent_count++] = XXH3_64bits_digest(pending_hash(footer));
+    footer->pending_len = 0;
 }
 
 void footer_bytes(struct footer *footer, const void *data, size_t len)
 {
     const uint8_t *at = data;
+    XXH3_state_t *hash = pending_hash(footer);
     footer->size += len;
     while (len > 0) {
-        if (footer->pending_len == 0 && len >= FOOTER_EXTENT) {
-            footer_add_extent(footer, at, FOOTER_EXTENT);
-            at += FOOTER_EXTENT;
-            len -= FOOTER_EXTENT;
-            continue;
-        }
         size_t room = FOOTER_EXTENT - footer->pending_len;
         size_t piece = len < room ? len : room;
-        if (!footer->pending)
-            footer->pending = mem_alloc(FOOTER_EXTENT);
-        memcpy(footer->pending + footer->pending_len, at, piece);
+        if (footer->pending_len == 0)
+            CHECK(XXH3_64bits_reset(hash) == XXH_OK);
+        CHECK(XXH3_64bits_update(hash, at, piece) == XXH_OK);
         footer->pending_len += piece;
         at += piece;
         len -= piece;
-        if (footer->pending_len == FOOTER_EXTENT) {
-            footer_add_extent(footer, footer->pending, FOOTER_EXTENT);
-            footer->pending_len = 0;
-        }
+        if (footer->pending_len == FOOTER_EXTENT)
+            footer_end_extent(footer);
     }
 }
 
@@ -116,10 +122,9 @@ static uint64_t footer_digest_of(const struct footer *footer)
 void footer_finish(struct footer *footer, int64_t end_offset)
 {
     if (footer->pending_len > 0)
-        footer_add_extent(footer, footer->pending, footer->pending_len);
+        footer_end_extent(footer);
     mem_free(footer->pending);
     footer->pending = NULL;
-    footer->pending_len = 0;
     footer->end_offset = end_offset;
     footer->digest = footer_digest_of(footer);
 }

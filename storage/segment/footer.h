@@ -19,8 +19,8 @@
  * hash does not match the bytes of the segment file, the file is damaged. The extents cover all
  * bytes of the segment, including the headers of batches.
  *
- * To build a footer, add all batches in order. (The finalizer reads them from the file; compaction
- * has them in memory.)
+ * To build a footer, add all batches in order. (Write-back and compaction have them in memory; the
+ * finalizer reads them from the file.)
  *
  *     footer_init(&footer, base_offset, index_step);
  *     footer_batch(&footer, &view);           for each batch, then its bytes in any pieces:
@@ -68,7 +68,7 @@ struct footer {
     struct aborted_transaction *aborted;
     size_t aborted_count, aborted_capacity;
     /* Used while the footer is built. */
-    uint8_t *pending; /* the bytes of the extent that is not complete yet */
+    void *pending; /* memory for the hash of the extent that is not complete yet */
     size_t pending_len;
 };
 

@@ -26,7 +26,7 @@ void segment_destroy(struct segment *segment)
 {
     CHECK(!segment->file && segment->users == 0);
     CHECK(list_empty(&segment->cache_link) && list_empty(&segment->dirty));
-    CHECK(list_empty(&segment->finalizer_link));
+    CHECK(list_empty(&segment->finalizer_link) && !segment->early_footer);
     index_done(&segment->index);
     verified_ranges_done(&segment->verified);
     mem_free(segment->extents);

@@ -23,6 +23,7 @@
  *   scan.h             reads batches from the file
  *   file_range.h       leaves batches in the file, for sendfile
  *   footer.h           stores index and checksums of a sealed segment beside its file
+ *   early_footer.h     builds the footer while the segment is written
  *   verify.h           checks that the file contains what was written
  *   verified_ranges.h  remembers which bytes were checked, and which are damaged
  *   epochs.h           stores which leader epoch starts at which offset of the log
@@ -41,6 +42,7 @@
 #include "storage/segment/index.h"
 #include "storage/segment/verified_ranges.h"
 
+struct early_footer;
 struct log;
 struct batch_view;
 
@@ -120,8 +122,9 @@ struct segment {
     bool error_logged; /* a read error of this segment was logged */
 
     /* Used by the finalizer (finalizer.h). */
-    struct list finalizer_link; /* in finalizer.todo */
-    bool finalize_failed;       /* finalizing failed; do not try again before the next start */
+    struct early_footer *early_footer; /* may be NULL */
+    struct list finalizer_link;        /* in finalizer.todo */
+    bool finalize_failed; /* finalizing failed; do not try again before the next start */
 };
 
 /* Create a segment. `index_step`: minimum distance between index entries, in bytes. */

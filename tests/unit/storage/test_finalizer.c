@@ -136,6 +136,45 @@ TEST(finalizer, only_sealed_segments_get_a_footer)
     storage_test_end(&test);
 }
 
+/* Return the number of logs whose first segment has a footer that needed no read of its file. */
+static int count_early_footers(struct storage_test *test, const char *topic, int partitions)
+{
+    int count = 0;
+    for (int i = 0; i < partitions; i++) {
+        const struct segment *first = storage_test_log(test, topic, i)->body->segments[0];
+        cr_assert(segment_has_digest(first));
+        count += first->verified.span_count == 0;
+    }
+    return count;
+}
+
+static void fill_each(struct storage_test *test, const char *topic, int partitions, size_t bytes)
+{
+    for (int i = 0; i < partitions; i++)
+        storage_test_fill(test, storage_test_log(test, topic, i), bytes);
+    storage_test_pass(test, 2000);
+}
+
+TEST(finalizer, a_limited_number_of_segments_is_not_read_again)
+{
+    enum { PARTITIONS = EARLY_FOOTERS_MAX + 3 };
+    struct storage_test test;
+    storage_test_setup(&test);
+    test.config.defaults.segment_bytes = SEGMENT;
+    storage_test_open(&test);
+    (void)storage_test_topic(&test, "t", PARTITIONS);
+    fill_each(&test, "t", PARTITIONS, 1);
+    fill_each(&test, "t", PARTITIONS, SEGMENT);
+    cr_assert_eq(count_early_footers(&test, "t", PARTITIONS), EARLY_FOOTERS_MAX);
+    cr_assert_eq(test.storage->finalizer.early_footers.count, EARLY_FOOTERS_MAX);
+
+    (void)storage_test_topic(&test, "later", 2);
+    storage_test_pass(&test, EARLY_FOOTER_IDLE_MS);
+    fill_each(&test, "later", 2, SEGMENT + 20000);
+    cr_assert_eq(count_early_footers(&test, "later", 2), 2, "idle segments make room");
+    storage_test_end(&test);
+}
+
 TEST(finalizer, a_kill_before_the_checkpoint_repeats_it)
 {
     struct storage_test test;
