@@ -19,7 +19,7 @@
 
 enum {
     FILE_RANGE_MIN = 128 * 1024, /* fewer bytes are cheaper to copy */
-    FILE_RANGE_PROBE = 64 * 1024,
+    FILE_RANGE_PROBE = 256 * 1024,
 };
 
 /* Limits the file descriptors of ranges. It must outlive them. */
