@@ -4,8 +4,9 @@
  *   WRITEBACK  wait until the write-ahead log is durable up to C and its records are in the
  *              segments
  *   SYNC       sync every segment that was written since the last checkpoint, and directories with
- *              new files, in worker jobs. If there are many segments, a syncfs runs first. Disk
- *              blocks that were reserved after the end of a sealed segment are released
+ *              new files, in worker jobs. If there are many segments, a syncfs runs first, or
+ *              instead. Disk blocks that were reserved after the end of a sealed segment are
+ *              released
  *   SAVE       sync the data directory if it has new entries, then write the checkpoint file, in a
  *              worker job
  *
@@ -298,23 +299,24 @@ static bool sync_job_start(struct storage *storage)
     return true;
 }
 
-/* Syncs the whole file system before many files are synced one by one. This writes all files at
- * once, so that the later fdatasync calls are fast. The fdatasync calls are still needed, because
- * syncfs does not report all errors: before Linux 5.8 it reports no data errors, before 5.17 no
- * errors of the file system's own metadata, and overlayfs never reports errors of the file system
- * below. */
+/* Syncs the whole file system, which writes all files at once. Where syncfs does not report all
+ * errors (disk_table.sync_all_id), each file is synced afterwards, too. */
 struct syncfs_job {
     struct work_job work;
     struct storage *storage;
     struct disk *disk;
     struct disk_file *file;
+    uint64_t id; /* disk_table.sync_all_id of `file` */
     int status;
 };
 
 static void syncfs_run(struct work_job *work)
 {
     struct syncfs_job *job = container_of(work, struct syncfs_job, work);
-    job->status = job->disk->table->sync_all(job->file);
+    job->status = DURABILITY_RULE(SYNC_ALL) ? job->disk->table->sync_all(job->file) : 0;
+    /* ext4 without a journal writes metadata after syncfs has flushed the cache of the device. */
+    if (job->status == 0 && job->id)
+        job->status = job->disk->table->sync(job->file);
 }
 
 static void syncfs_job_free(struct checkpoint *checkpoint)
@@ -338,6 +340,21 @@ static void syncfs_done(struct work_job *work)
     storage_close_step(storage);
 }
 
+/* Mark the segments as clean for which the syncfs is enough. Do this before it starts, so that a
+ * write during the syncfs marks its segment as dirty again. The directory of a log can be a link to
+ * another file system. */
+static void syncfs_take_segments(struct storage *storage, uint64_t id)
+{
+    list_foreach_safe (node, following, &storage->checkpoint.todo) {
+        struct segment *segment = list_entry(node, struct segment, dirty);
+        if (!segment->file || segment_has_spare_blocks(segment) ||
+            storage->disk->sync_all_id(segment->file) != id)
+            continue;
+        list_remove(node);
+        segment->name_dirty = false;
+    }
+}
+
 static void syncfs_start(struct storage *storage)
 {
     struct syncfs_job *job = mem_zalloc(1, sizeof(*job));
@@ -349,6 +366,9 @@ static void syncfs_start(struct storage *storage)
     job->work.run = syncfs_run;
     job->work.done = syncfs_done;
     storage->checkpoint.syncfs_job = job;
+    job->id = storage->disk->sync_all_id ? storage->disk->sync_all_id(job->file) : 0;
+    if (job->id)
+        syncfs_take_segments(storage, job->id);
     work_submit(storage->platform->work, &job->work);
 }
 

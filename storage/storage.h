@@ -63,8 +63,8 @@ struct storage_config {
     uint64_t disk_free_min;
     uint32_t segment_files_max; /* maximum number of open segment files; default 1000 */
     uint64_t file_size_max;     /* maximum file size (RLIMIT_FSIZE); 0: no limit */
-    uint32_t sync_files_max; /* a checkpoint that syncs more files calls syncfs first; default 32 */
-    uint64_t index_bytes_max; /* maximum memory of segment indexes; default 32 MiB */
+    uint32_t sync_files_max;    /* a checkpoint that syncs more files calls syncfs; default 32 */
+    uint64_t index_bytes_max;   /* maximum memory of segment indexes; default 32 MiB */
     /* a checkpoint starts after this many bytes in the write-ahead log; default 64 MiB */
     uint64_t checkpoint_bytes;
     uint32_t producers_max; /* maximum number of (idempotent producer, log) pairs; default 65,536 */

@@ -99,6 +99,10 @@ struct disk_table {
      * returns an error if a page of this file system could not be written since the file was
      * opened. */
     int (*sync_all)(struct disk_file *file);
+    /* Returns an id of the file system of a DISK_WRITE file if sync_all, followed by the sync of
+     * one file, is there as good as a sync of every file and directory, including the report of
+     * errors. Otherwise returns 0. Does not block. May be NULL. */
+    uint64_t (*sync_all_id)(struct disk_file *file);
     int (*rename)(struct disk *disk, const char *from, const char *to);
     int (*remove)(struct disk *disk, const char *path); /* removes a file or an empty directory */
     int (*space)(struct disk *disk, const char *path, struct disk_space *ret_space);

@@ -14,12 +14,16 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <linux/fs.h>
+#include <linux/magic.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <sys/statvfs.h>
+#include <sys/utsname.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -44,6 +48,24 @@ static void disable_copy_on_write(int fd)
         flags |= FS_NOCOW_FL;
         (void)ioctl(fd, FS_IOC_SETFLAGS, &flags);
     }
+}
+
+/* Returns the value for disk_table.sync_all_id. syncfs reports errors of data since Linux 5.8, and
+ * those of the file system's own metadata since 5.17. Some file systems lose errors even then: for
+ * example, overlayfs does not report those of the file system below. */
+static uint64_t find_sync_all_id(int fd)
+{
+    struct utsname kernel;
+    struct statfs system;
+    struct stat info;
+    char *dot;
+    if (uname(&kernel) < 0 || fstatfs(fd, &system) < 0 || fstat(fd, &info) < 0)
+        return 0;
+    long major = strtol(kernel.release, &dot, 10);
+    long minor = *dot == '.' ? strtol(dot + 1, NULL, 10) : 0;
+    bool recent = major > 5 || (major == 5 && minor >= 17);
+    bool known = system.f_type == EXT4_SUPER_MAGIC || system.f_type == XFS_SUPER_MAGIC;
+    return recent && known ? info.st_dev : 0;
 }
 
 int disk_posix_open(struct disk *disk, const char *path, int flags, struct disk_file **ret_file)
@@ -72,6 +94,7 @@ int disk_posix_open(struct disk *disk, const char *path, int flags, struct disk_
     struct disk_file *file = mem_zalloc(1, sizeof(*file));
     file->disk = disk;
     file->fd = fd;
+    file->sync_all_id = flags & DISK_WRITE ? find_sync_all_id(fd) : 0;
     atomic_init(&file->direct, direct);
     *ret_file = file;
     return 0;
@@ -278,6 +301,11 @@ int disk_posix_sync_dir(struct disk *disk, const char *path)
 int disk_posix_sync_all(struct disk_file *file)
 {
     return syncfs(file->fd) < 0 ? -errno : 0;
+}
+
+uint64_t disk_posix_sync_all_id(struct disk_file *file)
+{
+    return file->sync_all_id;
 }
 
 int disk_posix_rename(struct disk *disk, const char *from, const char *to)

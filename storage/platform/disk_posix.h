@@ -17,6 +17,7 @@ struct disk_file {
     int fd;
     atomic_bool direct; /* the file uses O_DIRECT; disk_posix_disable_direct clears this */
     bool locked;
+    uint64_t sync_all_id;
 };
 
 int disk_posix_open(struct disk *disk, const char *path, int flags, struct disk_file **ret_file);
@@ -36,6 +37,7 @@ int disk_posix_size(struct disk_file *file, uint64_t *ret_size);
 int disk_posix_sync(struct disk_file *file);
 int disk_posix_sync_dir(struct disk *disk, const char *path);
 int disk_posix_sync_all(struct disk_file *file);
+uint64_t disk_posix_sync_all_id(struct disk_file *file);
 int disk_posix_rename(struct disk *disk, const char *from, const char *to);
 int disk_posix_remove(struct disk *disk, const char *path);
 int disk_posix_space(struct disk *disk, const char *path, struct disk_space *ret_space);
@@ -52,7 +54,7 @@ int disk_posix_descriptor(struct disk_file *file);
     .sync_dir = disk_posix_sync_dir, .sync_all = disk_posix_sync_all, .rename = disk_posix_rename, \
     .remove = disk_posix_remove, .space = disk_posix_space, .lock = disk_posix_lock,               \
     .is_buffered = disk_posix_is_buffered, .boot_id = disk_posix_boot_id,                          \
-    .descriptor = disk_posix_descriptor
+    .descriptor = disk_posix_descriptor, .sync_all_id = disk_posix_sync_all_id
 
 /* Call this after a failed read or write. Some file systems accept O_DIRECT when a file is opened,
  * but then fail each read and write with -EINVAL. If `status` is that error, switches the file to

@@ -7,8 +7,6 @@
  * add a rule. If no test fails without it, add a test or remove the code.
  *
  * The following have no rule, because no data is lost without them:
- *  - The sync of the whole file system before a checkpoint: afterwards each file is also synced by
- *    itself.
  *  - The syncs of a footer: it can be built again from its segment.
  *  - The check that a WAL record has the LSN of its position: the hash chain of the headers also
  *    finds a misplaced record.
@@ -71,6 +69,7 @@
         "... and at or below the position that is written back to segments")                       \
     X(SEGMENT_SYNC, "segments are synced before the checkpoint")                                   \
     X(SEGMENT_DIR_SYNC, "directory entries of segments are synced before the checkpoint")          \
+    X(SYNC_ALL, "... or the whole file system is synced instead")                                  \
     X(ROOT_SYNC, "entries of new log directories are synced before the checkpoint")                \
     X(SEGMENT_SYNC_FAILS, "a failed sync of a segment stops the broker")                           \
     X(TRANSIENT_SYNC, "a segment file that is not kept open is synced before it is closed")        \

@@ -572,7 +572,7 @@ static int sim_sync_all(struct disk_file *file)
     int status = call_begin(sim);
     list_foreach (node, &sim->files) {
         int error = status == 0 ? file_sync(sim, list_entry(node, struct inode, link)) : 0;
-        if (error < 0 && random_chance(&sim->random, 1, 2))
+        if (error < 0 && (sim->exact_sync_all || random_chance(&sim->random, 1, 2)))
             status = error;
     }
     if (status < 0 || sim->faults.skip_sync_dir)
@@ -583,6 +583,11 @@ static int sim_sync_all(struct disk_file *file)
         name_drop_if_gone(name);
     }
     return 0;
+}
+
+static uint64_t sim_sync_all_id(struct disk_file *file)
+{
+    return sim_of(file->disk)->exact_sync_all;
 }
 
 static int sim_rename(struct disk *disk, const char *from, const char *to)
@@ -792,6 +797,7 @@ static const struct disk_table table = {
     .sync = sim_sync,
     .sync_dir = sim_sync_dir,
     .sync_all = sim_sync_all,
+    .sync_all_id = sim_sync_all_id,
     .rename = sim_rename,
     .remove = sim_remove,
     .space = sim_space,

@@ -85,8 +85,9 @@ struct sim {
     bool pattern_on;
     uint64_t pattern;
     uint32_t decisions;
-    bool verbose;     /* print the lines of platform_log */
-    uint64_t said[4]; /* number of log lines, by enum log_level */
+    bool exact_sync_all; /* sync_all reports every error; otherwise it loses half of them */
+    bool verbose;        /* print the lines of platform_log */
+    uint64_t said[4];    /* number of log lines, by enum log_level */
     uint64_t trace;
     struct list files, names, pending_ops, pending_jobs, finished_jobs;
     uint64_t next_id;

@@ -150,6 +150,7 @@ uint64_t campaign_run(const struct campaign *campaign, uint64_t seed, struct tot
     model_begin(&model, seed, totals);
     model.sim.verbose = campaign->verbose;
     model.config.sync_files_max = seed % 4 == 3 ? 1 : 32;
+    model.sim.exact_sync_all = seed % 8 == 3;
     model.config.segment_files_max = seed % 8 == 5 ? 1 : 1000;
     (void)life_open(&model);
     faults_draw(&model);

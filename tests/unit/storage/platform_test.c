@@ -141,6 +141,12 @@ static int wrap_sync_dir(struct disk *disk, const char *path)
     return status < 0 ? status : test->inner->table->sync_dir(test->inner, path);
 }
 
+static uint64_t wrap_sync_all_id(struct disk_file *file)
+{
+    const char *elsewhere = test_of(file->disk)->exact_sync_all_except;
+    return !elsewhere ? 0 : strstr(file->path, elsewhere) ? 2 : 1;
+}
+
 static int wrap_sync_all(struct disk_file *file)
 {
     struct platform_test *test = test_of(file->disk);
@@ -260,6 +266,7 @@ static const struct disk_table wrap_table = {
     .sync = wrap_sync,
     .sync_dir = wrap_sync_dir,
     .sync_all = wrap_sync_all,
+    .sync_all_id = wrap_sync_all_id,
     .rename = wrap_rename,
     .remove = wrap_remove,
     .space = wrap_space,

@@ -55,6 +55,9 @@ struct platform_test {
     bool forgetting;
     uint64_t boot_id;    /* returned by disk_table.boot_id; 0: the real one */
     uint64_t free_bytes; /* returned by disk_table.space; UINT64_MAX: the real value */
+    /* If not NULL, sync_all reports all errors, but paths with this text are on another file
+     * system. */
+    const char *exact_sync_all_except;
     struct clock clock;
     int64_t now_ns, wall_ms;
     struct work work;

@@ -157,6 +157,27 @@ TEST(log, a_checkpoint_of_many_files_calls_syncfs)
     storage_test_end(&test);
 }
 
+TEST(log, an_exact_syncfs_replaces_the_syncs_of_its_file_system)
+{
+    struct storage_test test;
+    storage_test_begin(&test);
+    test.platform.exact_sync_all_except = "/t-7/";
+    struct topic *topic = storage_test_create(&test, "t", 40, NULL, NULL);
+    for (int round = 1; round <= 2; round++) {
+        for (int32_t i = 0; i < 40; i++)
+            cr_assert_eq(storage_test_append(&test, topic->logs[i], 1, 1), 0);
+        write_back(&test);
+        test.platform.faults[CALL_SYNC] =
+            (struct disk_fault){ -EIO, round == 1 ? "/t-8" : "/t-7/", 0 };
+        storage_test_pass(&test, 31000);
+        cr_assert_eq(test.platform.calls[CALL_SYNC_ALL], round);
+        cr_assert_eq(storage_stats(test.storage).checkpoints, 1);
+        cr_assert_eq(test.failed, round == 1 ? 0 : -EIO);
+    }
+    storage_test_crash(&test);
+    storage_test_end(&test);
+}
+
 static size_t read_len(
     struct storage_test *test, struct log *log, int64_t offset, size_t max, bool at_least_one)
 {
