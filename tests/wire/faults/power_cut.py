@@ -38,14 +38,16 @@ LIFE_S = float(os.environ.get("POWER_LIFE_S", "0.7"))
 SEED = int(os.environ.get("POWER_SEED", "0")) or random.SystemRandom().randrange(1, 1 << 32)
 LIE = os.environ.get("POWER_LIE")  # "flush": a disk that ignores flushes, to see this test fail
 DURABILITY = os.environ.get("POWER_DURABILITY", "fsync")  # "os": promises less; to see this test fail
+WIDE = bool(os.environ.get("POWER_WIDE"))  # so many partitions that checkpoints use syncfs
+PARTITIONS = 40 if WIDE else 2
 IMAGE_MB = 128
 SECTOR = 512
 SUPERBLOCK_END = 4096  # ext4's own checksum of it spans two sectors: half of one is no file system any more
 ENTRY = struct.Struct("=IIQ")
 WRITE, FLUSH = 1, 2
 SETTINGS = {"durability": DURABILITY, "wal.file.bytes": 1 << 20, "wal.files.max": 8, "log.segment.bytes": 1 << 20,
-            "wal.writeback.age.ms": 20, "checkpoint.interval.ms": 100, "log.segment.delete.delay.ms": 0,
-            "disk.free.min.bytes": 0}
+            "wal.writeback.age.ms": 20, "checkpoint.interval.ms": 400 if WIDE else 100,
+            "log.segment.delete.delay.ms": 0, "disk.free.min.bytes": 0}
 
 
 # ---- what it takes ------------------------------------------------------------------------------
@@ -97,11 +99,11 @@ def work(broker, book, name, dice, until):
     try:
         book.connect(broker)
         if name not in book.topics:
-            book.create(name, 2)
+            book.create(name, PARTITIONS)
         rounds = 0
         while time.monotonic() < until:
             rounds += 1
-            topic, partition = name, dice.randrange(2)
+            topic, partition = name, dice.randrange(PARTITIONS)
             offset = book.produce(topic, partition, dice.choice([100, 100, 1000, 5000, 60000]))
             if rounds % 3 == 0:
                 book.commit(f"group-{name}", topic, partition, offset)
