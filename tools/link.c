@@ -27,6 +27,8 @@ int link_open(struct link *link, const struct addrinfo *address)
 
 void link_close(struct link *link)
 {
+    if (link->layer)
+        link->layer->close(link->session);
     if (link->open)
         (void)close(link->fd);
     out_done(&link->out);
@@ -73,7 +75,8 @@ static void drop_sent(struct link *link, size_t len)
         link->pieces_sent = link->piece_count = link->out.len = 0;
 }
 
-int link_send(struct link *link)
+/* Send the first pieces of the queue with one call. Returns 0 or -errno. */
+static int send_pieces(struct link *link)
 {
     struct iovec vectors[VECTORS_MAX];
     struct msghdr message = { .msg_iov = vectors };
@@ -86,13 +89,20 @@ int link_send(struct link *link)
         } start = { (piece->shared ? piece->shared : link->out.data) + piece->at };
         vectors[message.msg_iovlen++] = (struct iovec){ start.plain, piece->len };
     }
-    if (!message.msg_iovlen)
-        return 0;
-    ssize_t sent = sendmsg(link->fd, &message, MSG_NOSIGNAL);
+    ssize_t sent = link->layer ? link->layer->send(link->session, vectors, message.msg_iovlen)
+                               : sendmsg(link->fd, &message, MSG_NOSIGNAL);
     if (sent < 0)
-        return errno == EAGAIN || errno == EINTR ? 0 : -errno;
+        return link->layer ? (int)sent : -errno;
     drop_sent(link, (size_t)sent);
     return 0;
+}
+
+int link_send(struct link *link)
+{
+    int error = link_is_sending(link) ? send_pieces(link) : 0;
+    while (!error && link->layer && link_is_sending(link)) /* a layer may take only a part */
+        error = send_pieces(link);
+    return error == -EAGAIN || error == -EINTR ? 0 : error;
 }
 
 /* Return the size of the next frame with its prefix; 0 if the prefix has not arrived. */
@@ -114,11 +124,15 @@ int link_receive(struct link *link)
         memmove(in->data, in->data + link->taken, in->len);
         link->taken = 0;
     }
-    if (out_reserve(in, size > in->len + READ_MIN ? size - in->len : READ_MIN) < 0)
+    size_t room = size > in->len + READ_MIN ? size - in->len : READ_MIN;
+    if (out_reserve(in, room + (link->layer ? link->layer->room_min : 0)) < 0)
         return -ENOMEM;
-    ssize_t got = recv(link->fd, in->data + in->len, in->capacity - in->len, 0);
+    room = in->capacity - in->len;
+    ssize_t got = link->layer ? link->layer->receive(link->session, in->data + in->len, room)
+                              : recv(link->fd, in->data + in->len, room, 0);
+    int error = link->layer ? (int)got : -errno;
     if (got < 0)
-        return errno == EAGAIN || errno == EINTR ? 0 : -errno;
+        return error == -EAGAIN || error == -EINTR ? 0 : error;
     in->len += (size_t)got;
     if (next_size(link) > LINK_FRAME_MAX)
         return -EPROTO;

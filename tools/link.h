@@ -7,6 +7,7 @@
 #define TOOLS_LINK_H
 
 #include <netdb.h>
+#include <sys/uio.h>
 
 #include "protocol/base/bytes.h"
 
@@ -18,9 +19,20 @@ struct link_piece {
     size_t at, len;
 };
 
+/* A layer between a link and its socket, such as TLS. `send` and `receive` return a number of bytes
+ * above 0, or -errno. */
+struct link_layer {
+    ssize_t (*send)(void *session, const struct iovec *vectors, size_t count);
+    ssize_t (*receive)(void *session, uint8_t *to, size_t room);
+    void (*close)(void *session);
+    size_t room_min; /* for `receive` */
+};
+
 struct link {
     bool open;
     int fd;
+    const struct link_layer *layer; /* NULL: none */
+    void *session;
     struct out out;
     struct link_piece *pieces;
     size_t piece_count, piece_capacity, pieces_sent;

@@ -122,6 +122,7 @@ struct bench {
     clockid_t broker_clock;
 
     /* the cluster */
+    struct bench_tls *tls; /* NULL: plaintext */
     struct link control;
     char *control_address, *controller_address, *topic;
     bool delete_topic;

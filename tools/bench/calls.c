@@ -8,6 +8,7 @@
 
 #include "protocol/base/mem.h"
 #include "tools/bench/bench.h"
+#include "tools/bench/tls.h"
 #include "tools/link_request.h"
 
 int64_t bench_clock(clockid_t clock)
@@ -36,17 +37,19 @@ bool bench_fail_link(struct bench *bench, const char *address, int error)
         return bench_fail(bench, EXIT_UNREACHABLE, "%s did not answer within %" PRId64 " s",
             address, bench->settings->timeout_s);
     case ENXIO: return bench_fail(bench, EXIT_UNREACHABLE, "cannot find the host of %s", address);
+    case EKEYREJECTED:
+        return bench_fail(bench, EXIT_FAILED, "TLS with %s failed: %s", address, tls_reason(bench));
     case EPROTO:
     case EBADMSG:
-        return bench_fail(bench, EXIT_FAILED,
-            "%s sent no valid Kafka response; note that bench supports neither TLS nor SASL",
-            address);
+        return bench_fail(bench, EXIT_FAILED, "%s sent no valid Kafka response%s", address,
+            bench->tls ? "" : "; it may need -X security.protocol=ssl");
     case EPIPE:
     case ECONNRESET:
         return bench_fail(bench, EXIT_FAILED, "%s closed the connection%s", address,
-            bench->start ? ""
-                         : "; it may limit connections, or need TLS or SASL, which bench does not "
-                           "support");
+            bench->start
+                ? ""
+                : "; it may limit connections, differ from -X security.protocol in its use "
+                  "of TLS, or need SASL, which bench does not support");
     case EMFILE:
     case ENOMEM:
         return bench_fail(bench, EXIT_FAILED, "connection to %s: %s", address, strerror(-error));
@@ -80,10 +83,9 @@ int call_decode(struct bench *bench, enum api_key key, uint32_t correlation_id, 
 }
 
 /* Wait until the socket is ready. Returns 0, -ETIMEDOUT or -EINTR. */
-static int wait_for(struct bench *bench, const struct link *link, int64_t deadline)
+static int wait_for(struct bench *bench, const struct link *link, int events, int64_t deadline)
 {
-    struct pollfd polls[] = { { link->fd, link_is_sending(link) ? POLLOUT : POLLIN, 0 },
-        { bench->interrupt.fd, POLLIN, 0 } };
+    struct pollfd polls[] = { { link->fd, (short)events, 0 }, { bench->interrupt.fd, POLLIN, 0 } };
     int64_t left_ms = (deadline - bench_clock(CLOCK_MONOTONIC)) / 1000000;
     if (left_ms < 0 || poll(polls, ARRAY_COUNT(polls), (int)left_ms) == 0)
         return -ETIMEDOUT;
@@ -100,7 +102,7 @@ int call(
     (void)link_queue(link, bytes_of(out.data, out.len));
     out_done(&out);
     while (!link_next(link, &frame)) {
-        int error = wait_for(bench, link, deadline);
+        int error = wait_for(bench, link, link_is_sending(link) ? POLLOUT : POLLIN, deadline);
         if (!error)
             error = link_is_sending(link) ? link_send(link) : link_receive(link);
         if (error)
@@ -123,6 +125,19 @@ char *address_split(const char *address, const char **ret_port)
     return mem_strndup(address + brackets, (size_t)(colon - address) - 2 * brackets);
 }
 
+/* Add TLS to a link that has started to connect. Returns as `call` does. */
+static int shake_hands(struct bench *bench, struct link *link, const char *host)
+{
+    int64_t deadline = bench_clock(CLOCK_MONOTONIC) + bench->settings->timeout_s * NS_PER_S;
+    int next = POLLOUT;
+    tls_begin(bench, link, host);
+    while (next > 0) {
+        int error = wait_for(bench, link, next, deadline);
+        next = error ? error : tls_handshake(link);
+    }
+    return next;
+}
+
 int call_connect(struct bench *bench, struct link *link, const char *address)
 {
     struct addrinfo hints = { .ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV };
@@ -131,18 +146,22 @@ int call_connect(struct bench *bench, struct link *link, const char *address)
     struct api_versions_response response;
     const char *port = NULL;
     char *host = address_split(address, &port);
-    bool known = host && getaddrinfo(host, port, &hints, &found) == 0;
     int error = -ENXIO;
-    mem_free(host);
-    if (!known)
+    if (!host || getaddrinfo(host, port, &hints, &found) != 0) {
+        mem_free(host);
         return error;
+    }
     codec_defaults(&api_versions_request_message, &request);
-    for (const struct addrinfo *one = found; one && error && error != -EINTR; one = one->ai_next) {
+    for (const struct addrinfo *one = found;
+         one && error && error != -EINTR && error != -EKEYREJECTED; one = one->ai_next) {
         link_close(link);
         error = link_open(link, one);
+        if (!error && bench->tls)
+            error = shake_hands(bench, link, host);
         if (!error)
             error = call(bench, link, API_API_VERSIONS, &request, &response);
     }
     freeaddrinfo(found);
+    mem_free(host);
     return error;
 }

@@ -3,12 +3,12 @@
 
 #include <inttypes.h>
 #include <stdlib.h>
-#include <strings.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
 #include "protocol/base/mem.h"
 #include "tools/bench/bench.h"
+#include "tools/bench/tls.h"
 
 enum {
     SIZE_MAX_BYTES = 64 << 20,
@@ -65,8 +65,9 @@ static const struct option bench_options[] = {
     { 0, "broker-pid", "PID", "also measure the CPU time of this local process", NULL,
         OPTION_INTEGER, FIELD(broker_pid), 1, 1 << 22 },
     { 'X', "property", "KEY=VALUE",
-        "only security.protocol=plaintext is accepted: TLS\nand SASL are not supported", NULL,
-        OPTION_TEXTS, FIELD(properties), 0, 0 },
+        "for TLS: security.protocol=ssl, ssl.ca.location,\nssl.certificate.location, "
+        "ssl.key.location,\nssl.endpoint.identification.algorithm; may be repeated",
+        NULL, OPTION_TEXTS, FIELD(properties), 0, 0 },
     { 0, "timeout", "SECONDS", "limit for each response", "30", OPTION_INTEGER, FIELD(timeout_s), 1,
         3600 },
     { 0, "json", NULL, "print JSON, with the figures of each interval", NULL, OPTION_SWITCH,
@@ -107,13 +108,6 @@ static bool read_mode(struct bench *bench)
 static bool check_cluster(struct bench *bench)
 {
     const struct bench_settings *settings = bench->settings;
-    for (size_t i = 0; i < settings->properties.count; i++) {
-        const char *text = settings->properties.items[i];
-        if (strcasecmp(text, "security.protocol=plaintext") != 0)
-            return bench_fail(bench, EXIT_USAGE,
-                "cannot use %.*s: bench supports neither TLS nor SASL nor other client settings",
-                (int)strcspn(text, "="), text);
-    }
     const char *profile = getenv("MILLRACE_PROFILE");
     if (profile && *profile)
         return bench_fail(
@@ -191,7 +185,8 @@ static int run_bench(struct settings *base)
     struct bench_settings *settings = container_of(base, struct bench_settings, settings);
     struct bench *bench = mem_zalloc(1, sizeof(*bench));
     bench->settings = settings;
-    if (read_mode(bench) && check_cluster(bench) && check_topic(bench) && check_resources(bench)) {
+    if (read_mode(bench) && check_cluster(bench) && check_topic(bench) && check_resources(bench) &&
+        tls_open(bench)) {
         if (bench->produces && !settings->duration_s && !settings->records && !settings->bytes)
             settings->duration_s = DURATION_DEFAULT_S;
         run_checked(bench);
@@ -199,6 +194,7 @@ static int run_bench(struct settings *base)
     int code = bench->exit_code;
     if (code)
         command_error(base, "%s", bench->failure);
+    tls_close(bench);
     mem_free(bench);
     return code;
 }

@@ -7,7 +7,7 @@ LIBS is a directory with the jars of pom.xml; without it, only Millrace is measu
 Both brokers keep their data in TMPDIR. The exit code is 1 if a measurement or a check has failed.
 
     durability    produce, consume and small requests, with three pairs of durability settings
-    tls           produce and consume over TLS 1.3, with librdkafka as the client
+    tls           produce and consume over TLS 1.3, with `millrace bench` and with librdkafka as the client
     latency       from produce to consume at a fixed rate, with 24 partitions and 50 producers
     housekeeping  the same while segments of 1 MiB are rolled, compacted and deleted
     scale         CPU per record with ten times the bytes, partitions and connections
@@ -25,6 +25,7 @@ import statistics
 import subprocess
 import sys
 import time
+import types
 import typing
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -226,7 +227,20 @@ def throughput(side: Side, chosen: argparse.Namespace, durability: str) -> Figur
             "small requests, CPU-µs each": small["us"], "small requests/s": small["produced"]["records_per_s"]}
 
 
-def over_tls(side: Side, tls: typing.Any, megabytes: int) -> Figures:
+def bench_over_tls(side: Side, tls: typing.Any, megabytes: int) -> Figures:
+    address = f"{side.broker.host}:{side.broker.tls_port}"
+    secure = Side(side.name, types.SimpleNamespace(bootstrap=address, pid=side.broker.pid))
+    properties = " ".join(f"-X {setting}" for setting in tls.client_settings)
+    with side.topic(1, side.durability("no flush")) as topic:
+        settle(megabytes)
+        produced = secure.bench(topic, f"--bytes {megabytes * 10 ** 6} --verify {properties}")
+        consumed = secure.bench(topic, f"consume {properties}")
+        side.verify(topic, produced)
+    return {"produce, CPU-s per GB": produced["s_per_gb"], "produce, MB/s": produced["produced"]["mb_per_s"],
+            "consume, CPU-s per GB": consumed["s_per_gb"], "consume, MB/s": consumed["consumed"]["mb_per_s"]}
+
+
+def librdkafka_over_tls(side: Side, tls: typing.Any, megabytes: int) -> Figures:
     address, count, figures = f"{side.broker.host}:{side.broker.tls_port}", megabytes * 1000, {}
     with side.topic(1, side.durability("no flush")) as topic:
         for mode, words in (("produce", [count, 1000, 65536, 64, 5, 1]), ("consume", [1, count])):
@@ -321,10 +335,10 @@ def run_loads(chosen: argparse.Namespace, table: Table) -> None:
     with brokers(chosen, DELETE_AT_ONCE | FREQUENT_CHECKS, tls) as pair:
         for title in DURABILITIES if "durability" in chosen.parts else ():
             table.measure(title, pair, chosen.rounds, lambda side: throughput(side, chosen, title))
-        if tls:
+        for title, load in (("TLS", bench_over_tls), ("TLS, librdkafka", librdkafka_over_tls)) if tls else ():
             for side in pair:
-                over_tls(side, tls, chosen.mb)  # to warm up
-            table.measure("TLS, no flush", pair, chosen.rounds, lambda side: over_tls(side, tls, chosen.mb))
+                load(side, tls, chosen.mb)  # to warm up
+            table.measure(title, pair, chosen.rounds, lambda side: load(side, tls, chosen.mb))
         for title in ("no flush", "defaults") if "latency" in chosen.parts else ():
             table.measure(f"latency, {title}", pair, 1, lambda side: latency(side, chosen, title, False))
         if "housekeeping" in chosen.parts:

@@ -11,9 +11,11 @@ import subprocess
 import sys
 import threading
 import time
+import types
 import typing
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
+import certificates
 import harness
 
 Result = dict[str, typing.Any]
@@ -163,6 +165,24 @@ def test_a_lost_broker_fails() -> None:
     assert "cannot reach" in failure("-n 1", 3, broker)[1]
 
 
+def test_over_tls() -> None:
+    with certificates.Place() as place, place.broker(ssl_client_auth="required") as broker:
+        secure = types.SimpleNamespace(bootstrap=f"127.0.0.1:{broker.tls}")
+        by_name = types.SimpleNamespace(bootstrap=f"localhost:{broker.tls}")
+        trust = f"-X security.protocol=ssl -X ssl.ca.location={place / 'ca.pem'}"
+        both = f"{trust} -X ssl.certificate.location={place.issue('client', '/CN=client')}"
+        for load in ("-n 30000 --batch-size 1000000 --in-flight 20", "-n 3000 -s 16 --batch-size 0 --connections 3"):
+            result = bench(f"both {load} -p 3 --verify {both}", secure)
+            assert result["consumed"]["records"] == int(load.split()[1]), result
+            assert result["consumed"]["checksum"] == result["produced"]["checksum"], result
+        bench(f"-n 1 {both} -X ssl.endpoint.identification.algorithm=none", by_name)
+        assert "hostname mismatch" in failure(f"-n 1 {both}", 1, by_name)[1]
+        assert "certificate" in failure(f"-n 1 {both} -X ssl.ca.location={place / 'other.pem'}", 1, secure)[1]
+        assert str(broker.tls) in failure(f"-n 1 {trust}", 1, secure)[1]
+        assert "security.protocol" in failure("-n 1", 1, secure)[1]
+        assert "security.protocol" in failure(f"-n 1 {both}", 1, broker)[1]
+
+
 def test_raises_the_limit_of_open_files() -> None:
     words = [harness.MILLRACE, "bench", "-b", harness.shared_broker().bootstrap, "--connections", "200", "-n", "400",
              "--batch-size", "0", "--json"]
@@ -185,7 +205,9 @@ def test_shows_a_live_line_and_tables() -> None:
 def test_refuses_wrong_options() -> None:
     for words, text in (("fast", "produce, consume or both"), ("consume", "--topic"), ("--acks 2", "0, 1 or all"),
                         ("-s 15", "from 16"), ("--connections 50001", "to 50000"), ("-n 1 -d 1", "only one"),
-                        ("-c retention.ms", "KEY=VALUE"), ("-X security.protocol=ssl", "security.protocol"),
+                        ("-c retention.ms", "KEY=VALUE"), ("-X security.protocol=sasl_ssl", "plaintext or ssl"),
+                        ("-X ssl.ca.location=x", "security.protocol=ssl"),
+                        ("-X security.protocol=SSL -X ssl.ca.location=/missing", "/missing: No such file"),
                         ("-X sasl.mechanism=PLAIN", "sasl.mechanism"), ("consume -t x -r 5", "--rate"),
                         ("--connections 5000 --in-flight 10000", "at most"), ("--verify", "--json"),
                         ("--broker-pid 4194304", "no process")):

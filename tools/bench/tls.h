@@ -1,0 +1,21 @@
+/*
+ * tls.h - TLS for the links of `millrace bench`. Its properties have the names and the defaults of
+ * librdkafka's. Records are as large as TLS allows, like those of Kafka's Java client.
+ */
+#ifndef BENCH_TLS_H
+#define BENCH_TLS_H
+
+#include "tools/bench/bench.h"
+
+/* Read the options -X, and create bench->tls if they ask for TLS. */
+bool tls_open(struct bench *bench) MUST_CHECK;
+void tls_close(struct bench *bench);
+
+/* Add TLS to a link that has started to connect to `host`. */
+void tls_begin(struct bench *bench, struct link *link, const char *host);
+/* Continue the handshake. Returns 0 when it is finished, the event of poll that it waits for, or
+ * -errno. After -EKEYREJECTED, from the link too, tls_reason describes the failure. */
+int tls_handshake(struct link *link) MUST_CHECK;
+const char *tls_reason(const struct bench *bench);
+
+#endif
