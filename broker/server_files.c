@@ -7,7 +7,8 @@ enum {
     FILES_DEFAULT = 1024, /* limit of open files if getrlimit fails */
     FILES_MAX = 1000000,
     FILES_RESERVED = 256,  /* open files that are neither sockets nor segments */
-    RANGES_MAX = 64,       /* files of responses; a part of FILES_RESERVED */
+    RANGES_RESERVED = 64,  /* files of responses; a part of FILES_RESERVED */
+    RANGES_PERCENT = 4,    /* their share beyond that, as for sockets and segments */
     SOCKETS_PERCENT = 45,  /* share of sockets in the open files without FILES_RESERVED */
     SEGMENTS_PERCENT = 50, /* share of segments in the open files without FILES_RESERVED */
 };
@@ -29,5 +30,6 @@ void server_files_share(struct broker_config *config, uint32_t *ret_sockets)
 
 uint32_t server_files_for_ranges(uint32_t sockets)
 {
-    return sockets / 4 < RANGES_MAX ? sockets / 4 : RANGES_MAX;
+    uint32_t reserved = sockets / 4 < RANGES_RESERVED ? sockets / 4 : RANGES_RESERVED;
+    return reserved + sockets / SOCKETS_PERCENT * RANGES_PERCENT;
 }

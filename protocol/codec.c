@@ -148,8 +148,10 @@ void *codec_array(struct arena *arena, const struct struct_table *table, int32_t
     char *elements = arena_alloc(arena, (size_t)count * table->size);
     if (!elements)
         return NULL;
-    for (int32_t i = 0; i < count; i++)
-        struct_defaults(table, elements + (size_t)i * table->size);
+    if (count > 0)
+        struct_defaults(table, elements);
+    for (int32_t i = 1; i < count; i++)
+        memcpy(elements + (size_t)i * table->size, elements, table->size);
     return elements;
 }
 

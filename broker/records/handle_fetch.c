@@ -245,10 +245,7 @@ static void fetch_check_part(struct fetch_part *part, struct topic *topic, bool 
 {
     bool by_id = part->fetch->request->version >= 13;
     struct log *log = topic ? topic_log(topic, part->asked->partition) : NULL;
-    struct_defaults(&fetch_response_partition_data_table, part->row);
     part->row->partition_index = part->asked->partition;
-    part->row->aborted_transactions_count = -1;
-    part->row->records = (struct records){ .data = no_records };
     part->log = NULL;
     part->state = PART_UNREAD;
     part->oversized_bytes = 0;
@@ -260,6 +257,16 @@ static void fetch_check_part(struct fetch_part *part, struct topic *topic, bool 
         fetch_fail_missing(part, KAFKA_ERROR_UNKNOWN_TOPIC_ID);
     else
         fetch_fail_missing(part, KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION);
+}
+
+static void fetch_clear_rows(struct fetch *fetch)
+{
+    struct fetch_response_partition_data empty = { 0 };
+    struct_defaults(&fetch_response_partition_data_table, &empty);
+    empty.aborted_transactions_count = -1;
+    empty.records = (struct records){ .data = no_records };
+    for (size_t i = 0; i < fetch->part_count; i++)
+        fetch->rows[i] = empty;
 }
 
 static void fetch_start_round(struct fetch *fetch)
@@ -281,6 +288,7 @@ static void fetch_start_round(struct fetch *fetch)
     fetch->has_batch = fetch->respond_now = fetch->short_of_memory = false;
     fetch->memory_waiter.size = 0;
     fetch->deletion_lsn = storage_deletion_lsn(fetch->request->broker->storage);
+    fetch_clear_rows(fetch);
     for (size_t i = 0; i < fetch->part_count; i++) {
         const struct fetch_partition *partition = &fetch->partitions[i];
         if (i == 0 || !fetch_same_topic(partition, partition - 1)) {

@@ -18,7 +18,7 @@
 #include "storage/segment/scan.h"
 
 enum {
-    FILE_RANGE_MIN = 128 * 1024, /* fewer bytes are cheaper to copy */
+    FILE_RANGE_MIN = 64 * 1024, /* fewer bytes are cheaper to copy */
     FILE_RANGE_PROBE = 256 * 1024,
 };
 
