@@ -12,6 +12,7 @@ import harness
 import probe
 
 PARTITIONS, BATCHES = 80, 8
+FILES, RANGES = 600, 50  # the limit of open files, and the share of responses in it
 BATCH = probe.batch([b"%05d" % number * 200 for number in range(30)])
 EXPECTED = b"".join(struct.pack(">q", 30 * number) + BATCH[8:12] + bytes(4) + BATCH[16:] for number in range(BATCHES))
 FETCH = probe.fetch_frame({"t": dict.fromkeys(range(PARTITIONS), 0)}, partition_max_bytes=1 << 20)
@@ -33,7 +34,8 @@ def open_segments(broker):
 
 def filled():
     """Return a broker whose records are all in their segment files."""
-    broker = harness.Broker({"durability": "os", "socket.send.buffer.bytes": 32768})
+    broker = harness.Broker({"durability": "os", "socket.send.buffer.bytes": 32768},
+                            wrapper=["prlimit", f"--nofile={FILES}"])
     harness.millrace("topics", "create", "t", "-p", PARTITIONS, broker=broker)
     with connect(broker) as connection:
         for _ in range(BATCHES):
@@ -53,7 +55,7 @@ def stalled_fetch(broker):
             return connection
         return connection.close()
     connection = harness.wait_until(ask, what="a response from files")
-    assert open_segments(broker) <= PARTITIONS + 64
+    assert open_segments(broker) <= PARTITIONS + RANGES
     return connection
 
 
