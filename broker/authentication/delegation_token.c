@@ -1,6 +1,7 @@
 /* See delegation_token.h. */
 #include "broker/authentication/delegation_token.h"
 
+#include "protocol/numbers.h"
 #include "storage/segment/cursor.h"
 
 enum { VALUE_FORMAT = 1 };
@@ -95,11 +96,6 @@ bool delegation_token_decode(struct bytes value, struct delegation_token *ret)
 
 /* ---- times ---- */
 
-static int64_t least(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
-
 /* Return now + after, or the largest time. */
 static int64_t time_after(int64_t now, int64_t after)
 {
@@ -110,11 +106,12 @@ void delegation_token_begin(struct delegation_token *token, int64_t now, int64_t
     int64_t life_max_ms, int64_t renewal_ms)
 {
     token->issued_ms = now;
-    token->longest_ms = time_after(now, life_ms > 0 ? least(life_ms, life_max_ms) : life_max_ms);
+    token->longest_ms =
+        time_after(now, life_ms > 0 ? int64_min(life_ms, life_max_ms) : life_max_ms);
     delegation_token_set_expiry(token, now, renewal_ms);
 }
 
 void delegation_token_set_expiry(struct delegation_token *token, int64_t now, int64_t after_ms)
 {
-    token->expires_ms = least(time_after(now, after_ms), token->longest_ms);
+    token->expires_ms = int64_min(time_after(now, after_ms), token->longest_ms);
 }
