@@ -75,6 +75,24 @@ static void drop_sent(struct link *link, size_t len)
         link->pieces_sent = link->piece_count = link->out.len = 0;
 }
 
+/* Return the number of bytes that the layer or the socket has taken, or -errno. */
+static ssize_t transmit(const struct link *link, const struct msghdr *message)
+{
+    if (link->layer)
+        return link->layer->send(link->session, message->msg_iov, message->msg_iovlen);
+    ssize_t sent = sendmsg(link->fd, message, MSG_NOSIGNAL);
+    return sent < 0 ? -errno : sent;
+}
+
+/* Return the number of bytes that the layer or the socket has delivered, or -errno. */
+static ssize_t receive(const struct link *link, uint8_t *to, size_t room)
+{
+    if (link->layer)
+        return link->layer->receive(link->session, to, room);
+    ssize_t got = recv(link->fd, to, room, 0);
+    return got < 0 ? -errno : got;
+}
+
 /* Send the first pieces of the queue with one call. Returns 0 or -errno. */
 static int send_pieces(struct link *link)
 {
@@ -89,10 +107,9 @@ static int send_pieces(struct link *link)
         } start = { (piece->shared ? piece->shared : link->out.data) + piece->at };
         vectors[message.msg_iovlen++] = (struct iovec){ start.plain, piece->len };
     }
-    ssize_t sent = link->layer ? link->layer->send(link->session, vectors, message.msg_iovlen)
-                               : sendmsg(link->fd, &message, MSG_NOSIGNAL);
+    ssize_t sent = transmit(link, &message);
     if (sent < 0)
-        return link->layer ? (int)sent : -errno;
+        return (int)sent;
     drop_sent(link, (size_t)sent);
     return 0;
 }
@@ -127,12 +144,9 @@ int link_receive(struct link *link)
     size_t room = size > in->len + READ_MIN ? size - in->len : READ_MIN;
     if (out_reserve(in, room + (link->layer ? link->layer->room_min : 0)) < 0)
         return -ENOMEM;
-    room = in->capacity - in->len;
-    ssize_t got = link->layer ? link->layer->receive(link->session, in->data + in->len, room)
-                              : recv(link->fd, in->data + in->len, room, 0);
-    int error = link->layer ? (int)got : -errno;
+    ssize_t got = receive(link, in->data + in->len, in->capacity - in->len);
     if (got < 0)
-        return error == -EAGAIN || error == -EINTR ? 0 : error;
+        return got == -EAGAIN || got == -EINTR ? 0 : (int)got;
     in->len += (size_t)got;
     if (next_size(link) > LINK_FRAME_MAX)
         return -EPROTO;
