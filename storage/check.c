@@ -182,6 +182,18 @@ static int check_count_records(struct segment_check *current)
     return 0;
 }
 
+/* List the damaged ranges, except those of deleted records. A replay with a larger segment size can
+ * put retained records into a file that retention has removed, after a hole. */
+static void check_list_damages(struct segment_check *current)
+{
+    const struct verified_ranges *verified = &current->verifier.verified;
+    const struct damage *first =
+        verified_ranges_damage_from(verified, current->segment->log->start_offset);
+    current->found.damages = first;
+    current->found.damage_count =
+        first ? verified->damage_count - (size_t)(first - verified->damages) : 0;
+}
+
 static void check_segment_file(struct check *check, struct segment *segment)
 {
     struct segment_check current = { .check = check, .segment = segment };
@@ -205,8 +217,7 @@ static void check_segment_file(struct check *check, struct segment *segment)
             current.found.status = check_count_records(&current);
         check->disk->table->close(current.reader.file);
     }
-    current.found.damages = current.verifier.verified.damages;
-    current.found.damage_count = current.verifier.verified.damage_count;
+    check_list_damages(&current);
     for (size_t i = 0; i < current.found.damage_count; i++)
         totals->offsets_damaged +=
             (uint64_t)(current.found.damages[i].end_offset - current.found.damages[i].offset);

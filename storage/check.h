@@ -27,7 +27,7 @@ struct check_segment {
     int64_t base_offset, end_offset;
     uint64_t size, records, batches; /* `records` and `batches` count only readable batches */
     enum check_footer footer;
-    const struct damage *damages; /* damaged ranges in ascending order */
+    const struct damage *damages; /* damaged ranges with retained records, in ascending order */
     size_t damage_count;
     int status; /* an error if the file can't be read; then the other results are unknown */
 };

@@ -211,6 +211,7 @@ static void segment_set_written(struct segment *segment)
 {
     segment->written = segment->allocated = segment->meta.size;
     segment->created = segment->unchecked = true;
+    segment->loaded_end_offset = segment->meta.end_offset;
     segment->log->size_bytes += segment->meta.size;
 }
 

@@ -278,7 +278,8 @@ void segment_add_verified(struct segment *segment, const struct verified_ranges 
         verified_ranges_add(&segment->verified, verified->spans[i].low, verified->spans[i].high);
     for (size_t i = 0; i < verified->damage_count; i++) {
         const struct damage *damage = &verified->damages[i];
-        if (verified_ranges_add_damage(&segment->verified, damage) && !segment->dropped)
+        if (verified_ranges_add_damage(&segment->verified, damage) && !segment->dropped &&
+            damage->end_offset > log->start_offset)
             platform_log(log->body->storage->platform, LOG_ERROR,
                 "%s-%" PRId32 ": offsets %" PRId64 " to %" PRId64 " are damaged (bytes %" PRIu64
                 " to %" PRIu64 " of %020" PRId64 ".log): consumers can't read them",

@@ -686,6 +686,8 @@ static void recovery_finish_log(struct recovery *recovery, struct log *log)
             "%s-%" PRId32 " is damaged from offset %" PRId64
             " on: reads there and appends are refused",
             log->topic->name, log->partition, log->body->damaged_offset);
+    for (size_t i = 0; i < log->body->segment_count; i++)
+        writeback_log_short_file(log->body->segments[i]);
     char *name = mem_printf("%s-%" PRId32, log->topic->name, log->partition);
     /* A log with a segment from before this start must have a directory. */
     if (first && first->created && first->unchecked && !recovery_has_name(recovery, name))

@@ -188,6 +188,16 @@ static void writeback_disk_available(struct storage *storage)
     storage->writeback.full = false;
 }
 
+void writeback_log_short_file(const struct segment *segment)
+{
+    const struct log *log = segment->log;
+    if (segment->too_short && segment->loaded_end_offset > log->start_offset)
+        platform_log(log->body->storage->platform, LOG_ERROR,
+            "%s-%d: the segment file that starts at offset %lld is too short: its missing records "
+            "can't be read",
+            log->topic->name, log->partition, (long long)segment->meta.base_offset);
+}
+
 static void writeback_run_apply(struct storage *storage, struct run *run)
 {
     struct segment *segment = run->segment;
@@ -206,11 +216,9 @@ static void writeback_run_apply(struct storage *storage, struct run *run)
     storage->writeback.no_fallocate |= run->no_fallocate;
     if (!run->transient && !segment->dropped && list_empty(&segment->dirty))
         list_append(&storage->dirty, &segment->dirty);
-    if (run->file_too_short)
-        platform_log(storage->platform, LOG_ERROR,
-            "%s-%d: the segment file that starts at offset %lld is too short: its missing records "
-            "can't be read",
-            run->log->topic->name, run->log->partition, (long long)segment->meta.base_offset);
+    segment->too_short |= run->file_too_short;
+    if (run->file_too_short && !storage->recovering)
+        writeback_log_short_file(segment);
     storage->stats.writebacks++;
     storage->stats.writeback_bytes += run->len;
 }

@@ -91,6 +91,10 @@ int writeback_write_now(struct segment *segment, struct bytes bytes) MUST_CHECK;
 /* Truncate files that are longer than their segments. Recovery calls this after the last
  * writeback_write_now. */
 int writeback_truncate_files(struct storage *storage) MUST_CHECK;
+/* Log an error if a write has found that the segment's file lacks records that are not deleted.
+ * Recovery calls this after the replay, because a later record of the write-ahead log may be the
+ * deletion that has removed the file. */
+void writeback_log_short_file(const struct segment *segment);
 /* Move the log to the right heap (`ready` or `busy`) and update its key. Call this when the log's
  * first unwritten entry or body->busy has changed. */
 void writeback_requeue(struct log *log);

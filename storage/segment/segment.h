@@ -97,6 +97,8 @@ struct segment {
     /* The file was not written to since the start, so it may be longer than `written`. Write-back
      * checks the size before its first write to the file. */
     bool unchecked;
+    int64_t loaded_end_offset; /* end offset of the records that the file must have at the start */
+    bool too_short;            /* the check found that some of these records are missing */
     /* Size that the file had before a replay wrote to it. If this is more than `written`, recovery
      * truncates the file after the replay. */
     uint64_t found;

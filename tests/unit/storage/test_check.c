@@ -10,6 +10,8 @@
 #include "tests/test.h"
 #include "tests/unit/storage/storage_test.h"
 
+#define FIRST_SEGMENT "t-0/00000000000000000000.log"
+
 struct seen {
     struct check_totals totals;
     int status;
@@ -123,7 +125,7 @@ TEST(check, reports_damaged_offsets_and_footers)
     struct storage_test test;
     (void)begin(&test);
     cr_assert_eq(storage_test_close(&test), 0);
-    flip(&test, "t-0/00000000000000000000.log", 30000);
+    flip(&test, FIRST_SEGMENT, 30000);
     for (int footer = 0; footer < 2; footer++) {
         struct seen seen = look(&test);
         cr_assert_eq(seen.status, 0);
@@ -137,6 +139,61 @@ TEST(check, reports_damaged_offsets_and_footers)
         flip(&test, "t-0/00000000000000000000.idx", 50 + (uint64_t)footer);
     }
     storage_test_end(&test);
+}
+
+/* Leave a directory whose checkpoint lists a first segment that a later start has filled, and then
+ * crash. With `start_offset` above 0, records are deleted up to it before the crash. */
+static void crash_after_first_segment(struct storage_test *test, int64_t start_offset)
+{
+    struct write_test writes = { 0 };
+    storage_test_setup(test);
+    test->config.defaults.file_delete_delay_ms = 0;
+    storage_test_open(test);
+    storage_test_fill(test, storage_test_topic(test, "t", 1), 20000);
+    storage_test_reopen(test);
+    struct log *log = storage_test_log(test, "t", 0);
+    storage_test_fill(test, log, 80000);
+    write_batch_init(&writes.writes, NULL);
+    cr_assert_eq(write_batch_raise_start(&writes.writes, log, start_offset), 0);
+    write_test_commit(test, &writes);
+    storage_test_wait(test, &writes.done);
+    write_test_end(&writes);
+    storage_test_settle(test);
+    storage_test_crash(test);
+}
+
+TEST(check, deleted_records_of_a_replayed_segment_are_no_damage)
+{
+    struct storage_test test;
+    crash_after_first_segment(&test, 600);
+    cr_assert(!platform_test_exists(&test.platform, FIRST_SEGMENT));
+    struct seen seen = look(&test);
+    cr_assert_eq(seen.totals.errors, 0, "%.*s", (int)seen.said.len, seen.said.data);
+    cr_assert_eq(seen.totals.damages, 0);
+    cr_assert_eq(seen.damage.end_position, 0);
+    out_done(&seen.said);
+    /* With a larger segment size, the replay puts the retained records after the deleted ones. */
+    test.config.defaults.segment_bytes = 128 * 1024;
+    storage_test_open(&test);
+    struct log *log = storage_test_log(&test, "t", 0);
+    storage_test_fill(&test, log, 80000);
+    storage_test_pass(&test, 3000);
+    storage_test_check(&test, log);
+    cr_assert(!platform_test_said(&test.platform, "too short"), "%s", test.platform.said);
+    cr_assert(!platform_test_said(&test.platform, "damaged"), "%s", test.platform.said);
+    storage_test_end(&test);
+}
+
+TEST(check, reports_retained_records_that_a_replayed_segment_lacks)
+{
+    struct storage_test test;
+    crash_after_first_segment(&test, 10);
+    platform_test_truncate(&test.platform, FIRST_SEGMENT, 0);
+    struct seen seen = look(&test);
+    cr_assert(said(&seen, "is too short"));
+    cr_assert_eq(seen.totals.damages, 1);
+    out_done(&seen.said);
+    platform_test_end(&test.platform);
 }
 
 TEST(check, reports_why_a_start_fails_and_what_accept_loss_keeps)
