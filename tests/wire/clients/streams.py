@@ -85,8 +85,9 @@ def test_streams_count_words_exactly_once():
     with harness.Broker(SETTINGS, port=harness.free_port()) as broker:
         for topic in ("text", "counts"):
             harness.millrace("topics", "create", topic, "-p", "3", broker=broker)
-        app = Client(broker, jvm.program("WordCount", broker.bootstrap, "app", "text", "counts",
-                                         broker.directory / "state"))
+        java, *words = jvm.program("WordCount", broker.bootstrap, "app", "text", "counts", broker.directory / "state")
+        # A killed JVM does not remove the library that RocksDB unpacks.
+        app = Client(broker, [java, f"-Djava.io.tmpdir={broker.directory}", *words])
 
         def missing():
             return sum(expected.values()) - len(committed(broker, "counts"))
