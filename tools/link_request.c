@@ -10,9 +10,15 @@ int16_t link_request_version(enum api_key key)
         [API_FETCH] = 11,
         [API_LIST_OFFSETS] = 2,
         [API_METADATA] = 4,
+        [API_FIND_COORDINATOR] = 2,
         [API_API_VERSIONS] = 0,
         [API_CREATE_TOPICS] = 4,
-        [API_DELETE_TOPICS] = 3 };
+        [API_DELETE_TOPICS] = 3,
+        [API_INIT_PRODUCER_ID] = 1,
+        [API_ADD_PARTITIONS_TO_TXN] = 1,
+        [API_ADD_OFFSETS_TO_TXN] = 1,
+        [API_END_TXN] = 1,
+        [API_TXN_OFFSET_COMMIT] = 2 };
     CHECK((size_t)key < ARRAY_COUNT(versions));
     return versions[key];
 }

@@ -15,6 +15,18 @@ int attempt_error(struct attempt *attempt, const char *what, rd_kafka_resp_err_t
         what, rd_kafka_err2str(error), rd_kafka_err2name(error));
 }
 
+bool attempt_is_overdue(const struct attempt *attempt)
+{
+    int64_t stop_ns = atomic_load(&attempt->worker->stop_ns);
+    return stop_ns &&
+           (!attempt->in_transaction || job_now_ns() >= clock_after_ms(stop_ns, WORKER_STOP_MS));
+}
+
+char *attempt_transactional_id(const struct attempt *attempt)
+{
+    return mem_printf("%s-%d", attempt->processor->name, attempt->worker->index);
+}
+
 void attempt_wait(struct attempt *attempt, int64_t until_ns)
 {
     struct fetcher *fetcher = &attempt->feeds.fetcher;

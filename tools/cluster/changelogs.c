@@ -21,6 +21,14 @@ void changelogs_add(struct attempt *attempt, size_t store, struct bytes batch, i
     attempt->own.task->stores[store].log_next += count;
 }
 
+void changelog_delivered(struct attempt_changelog *changelog, int64_t offset, int32_t count)
+{
+    if (offset < 0)
+        return;
+    changelog->first = changelog->first < 0 ? offset : changelog->first;
+    changelog->end = offset + count;
+}
+
 /* Give the batches of a transaction their offsets, and append them to the snapshot. */
 static void extend_snapshot(struct attempt_changelog *changelog)
 {
@@ -80,7 +88,7 @@ void changelogs_committed(struct attempt *attempt)
         attempt->trimmed_ns = now;
     }
     rd_kafka_resp_err_t error =
-        starts->cnt ? client_trim(attempt->producer.rk, starts) : RD_KAFKA_RESP_ERR_NO_ERROR;
+        starts->cnt ? client_trim(attempt->consumer.rk, starts) : RD_KAFKA_RESP_ERR_NO_ERROR;
     if (client_error_is_permanent(error)) {
         job_log(LOG_WARNING, "%s: can't delete the start of its changelogs, so they grow: %s",
             attempt->processor->name, rd_kafka_err2str(error));

@@ -1,4 +1,5 @@
 /* What all clients of a job have in common. See job.h. */
+#include "protocol/error.h"
 #include "tools/cluster/job.h"
 
 enum { TRIM_MS = 2000, ERROR_TEXT_SIZE = 256 };
@@ -65,6 +66,13 @@ bool client_error_is_permanent(rd_kafka_resp_err_t error)
     for (size_t i = 0; i < ARRAY_COUNT(permanent); i++)
         found |= error == permanent[i];
     return found;
+}
+
+bool client_error_can_pass(rd_kafka_resp_err_t error)
+{
+    if (error < RD_KAFKA_RESP_ERR_UNKNOWN) /* an error of the client, such as a lost connection */
+        return error != RD_KAFKA_RESP_ERR__BAD_MSG;
+    return error_retriable((int16_t)error) || error == RD_KAFKA_RESP_ERR_BROKER_NOT_AVAILABLE;
 }
 
 rd_kafka_resp_err_t client_metadata(

@@ -2,19 +2,17 @@
 #include <errno.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/error.h"
 #include "protocol/numbers.h"
 #include "tools/cluster/committed.h"
 #include "tools/cluster/fetcher.h"
 #include "tools/cluster/job.h"
-#include "tools/link_request.h"
 
 enum { READ_COMMITTED = 1, PAUSE_MAX_MS = 1000 };
 
 /* ---- requests -------------------------------------------------------------------------------- */
 
 static struct fetcher_partition *find_asked(const struct fetcher *fetcher,
-    const struct fetcher_broker *broker, struct bytes topic, int32_t index)
+    const struct connection *broker, struct bytes topic, int32_t index)
 {
     list_foreach (node, &fetcher->partitions) {
         struct fetcher_partition *partition = list_entry(node, struct fetcher_partition, node);
@@ -42,7 +40,7 @@ static void add_partition(const struct fetcher *fetcher, struct fetch_request *r
     partition->asked = true;
 }
 
-void fetch_encode(struct fetcher *fetcher, const struct fetcher_broker *broker, struct out *out)
+rd_kafka_resp_err_t fetch_send(struct fetcher *fetcher, struct connection *broker)
 {
     const struct fetcher_settings *settings = &fetcher->settings;
     struct fetch_request request;
@@ -67,19 +65,13 @@ void fetch_encode(struct fetcher *fetcher, const struct fetcher_broker *broker, 
         else /* this one may need the connection soon */
             request.max_wait_ms = 0;
     }
-    link_request_encode(API_FETCH, broker->correlation_id, settings->client_id, &request, out);
+    rd_kafka_resp_err_t error = connection_send(&fetcher->brokers, broker, API_FETCH, &request);
     mem_free(request.topics);
     mem_free(entries);
+    return error;
 }
 
 /* ---- responses ------------------------------------------------------------------------------- */
-
-static bool can_pass(rd_kafka_resp_err_t error)
-{
-    if (error < RD_KAFKA_RESP_ERR_UNKNOWN) /* an error of the client, such as a lost connection */
-        return error != RD_KAFKA_RESP_ERR__BAD_MSG;
-    return error_retriable((int16_t)error) || error == RD_KAFKA_RESP_ERR_BROKER_NOT_AVAILABLE;
-}
 
 void fetch_failed(
     const struct fetcher *fetcher, struct fetcher_partition *partition, rd_kafka_resp_err_t error)
@@ -87,7 +79,7 @@ void fetch_failed(
     int64_t doubled = int64_min(2 * partition->pause_ms, PAUSE_MAX_MS);
     partition->leader = NULL;
     partition->asked = partition->at_end = false;
-    if (!can_pass(error))
+    if (!client_error_can_pass(error))
         partition->error = error;
     partition->trouble = error;
     partition->pause_ms =
@@ -95,7 +87,7 @@ void fetch_failed(
     partition->due_ns = clock_after_ms(job_now_ns(), partition->pause_ms + 1);
 }
 
-/* Keep the batches of a response. Returns 0, or an error of committed_copy. */
+/* Keep the batches of a response-> Returns 0, or an error of committed_copy. */
 static int take_batches(struct fetcher *fetcher, struct fetcher_partition *partition,
     struct fetch_response_partition_data *data)
 {
@@ -140,18 +132,16 @@ static void apply_partition(struct fetcher *fetcher, struct fetcher_partition *p
     }
 }
 
-int fetch_apply(struct fetcher *fetcher, const struct fetcher_broker *broker, struct bytes frame)
+void fetch_apply(
+    struct fetcher *fetcher, const struct connection *broker, const struct fetch_response *response)
 {
-    struct fetch_response response;
-    if (link_response_decode(API_FETCH, broker->correlation_id, frame, &fetcher->arena, &response))
-        return -EBADMSG;
     list_foreach (node, &fetcher->partitions) {
         struct fetcher_partition *partition = list_entry(node, struct fetcher_partition, node);
         if (partition->asked && partition->leader == broker) /* unless it gets records */
             partition->due_ns = clock_after_ms(broker->sent_ns, fetcher->settings.wait_ms);
     }
-    for (int32_t i = 0; !response.error_code && i < response.responses_count; i++) {
-        const struct fetch_response_fetchable_topic_response *topic = &response.responses[i];
+    for (int32_t i = 0; !response->error_code && i < response->responses_count; i++) {
+        const struct fetch_response_fetchable_topic_response *topic = &response->responses[i];
         for (int32_t j = 0; j < topic->partitions_count; j++) {
             struct fetcher_partition *partition =
                 find_asked(fetcher, broker, topic->topic, topic->partitions[j].partition_index);
@@ -164,8 +154,7 @@ int fetch_apply(struct fetcher *fetcher, const struct fetcher_broker *broker, st
         if (!partition->asked || partition->leader != broker)
             continue;
         partition->asked = partition->at_end = false; /* a broker that throttles leaves it out */
-        if (response.error_code)
-            fetch_failed(fetcher, partition, (rd_kafka_resp_err_t)response.error_code);
+        if (response->error_code)
+            fetch_failed(fetcher, partition, (rd_kafka_resp_err_t)response->error_code);
     }
-    return 0;
 }

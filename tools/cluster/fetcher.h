@@ -3,42 +3,20 @@
  * of a task. librdkafka only finds the leaders: its work for each message would cost more than
  * most processors.
  *
- * Each broker has one connection, without TLS and SASL, and at most one request in flight. A
- * partition holds the batches of one response, and is fetched again when its owner has taken them.
+ * A partition holds the batches of one response, and is fetched again when its owner has taken them.
  * Failures that can pass are retried here: the partition loses its leader, and looks for it again
  * after a pause.
  */
 #ifndef CLUSTER_FETCHER_H
 #define CLUSTER_FETCHER_H
 
-#include <librdkafka/rdkafka.h>
-
 #include "protocol/base/buffer.h"
-#include "protocol/base/list.h"
-#include "protocol/messages.h"
-#include "tools/link.h"
-
-enum { FETCHER_TEXT_SIZE = 256 };
+#include "tools/cluster/connection.h"
 
 /* The properties of librdkafka that apply to the fetcher, too. */
 struct fetcher_settings {
-    char client_id[FETCHER_TEXT_SIZE];
-    int family; /* of addresses, or AF_UNSPEC */
     int32_t wait_ms, min_bytes, max_bytes, partition_bytes;
-    int32_t timeout_ms, pause_ms, refresh_ms;
-};
-
-enum fetcher_call { FETCHER_NO_CALL, FETCHER_VERSIONS, FETCHER_FETCH };
-
-struct fetcher_broker {
-    struct list node;
-    char *host;
-    int port;
-    unsigned address; /* which of the host's addresses is tried next */
-    struct link link;
-    enum fetcher_call call; /* the request in flight */
-    uint32_t correlation_id;
-    int64_t sent_ns;
+    int32_t pause_ms, refresh_ms;
 };
 
 struct fetcher_partition {
@@ -60,23 +38,19 @@ struct fetcher_partition {
 
     /* ---- private ---- */
     struct list node;
-    struct fetcher_broker *leader; /* NULL: not known */
-    bool asked;                    /* it is in the leader's request */
-    int64_t due_ns;                /* when it needs a request, or a search for its leader */
-    int64_t pause_ms;              /* before the last retry */
-    int64_t answered_ns;           /* when its last answered request was sent */
-    int64_t checked_ns;            /* when its leader was last asked for */
+    struct connection *leader; /* NULL: not known */
+    bool asked;                /* it is in the leader's request */
+    int64_t due_ns;            /* when it needs a request, or a search for its leader */
+    int64_t pause_ms;          /* before the last retry */
+    int64_t answered_ns;       /* when its last answered request was sent */
+    int64_t checked_ns;        /* when its leader was last asked for */
 };
 
 struct fetcher {
-    rd_kafka_t *rk;
+    struct connections brokers;
     struct fetcher_settings settings;
     struct buffer_pool *buffers;
     struct list partitions; /* the last ones have got records last */
-    struct list brokers;
-    struct arena arena;
-    struct pollfd *polls;
-    size_t poll_capacity;
 };
 
 /* Initialize a fetcher with the properties of a consumer. Returns false if they need librdkafka's
@@ -104,11 +78,11 @@ static inline bool fetch_is_wanted(const struct fetcher_partition *partition)
 {
     return !partition->batches && !partition->error && !partition->unsupported;
 }
-/* Append a request for the wanted partitions of a broker to `out`, and set their `asked`. */
-void fetch_encode(struct fetcher *fetcher, const struct fetcher_broker *broker, struct out *out);
-/* Pass a response to the partitions that were asked for. Returns 0 or -EBADMSG. */
-int fetch_apply(
-    struct fetcher *fetcher, const struct fetcher_broker *broker, struct bytes frame) MUST_CHECK;
+/* Send a request for the wanted partitions of a broker, and set their `asked`. */
+rd_kafka_resp_err_t fetch_send(struct fetcher *fetcher, struct connection *broker) MUST_CHECK;
+/* Pass a response to the partitions that were asked for. */
+void fetch_apply(struct fetcher *fetcher, const struct connection *broker,
+    const struct fetch_response *response);
 /* End the fetching of a partition, or let it look for its leader again if the error can pass. */
 void fetch_failed(
     const struct fetcher *fetcher, struct fetcher_partition *partition, rd_kafka_resp_err_t error);

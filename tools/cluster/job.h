@@ -33,7 +33,7 @@ struct job_processor {
     struct job *job;
     char *name; /* also of its consumer group */
     struct task_settings settings;
-    enum codec compression; /* librdkafka compresses; `settings` has CODEC_NONE */
+    enum codec compression; /* the producer compresses; `settings` has CODEC_NONE */
     char **targets;
     size_t target_count;
     char *checkpoints; /* the topic of saved_task.h */
@@ -52,6 +52,12 @@ int job_load(struct plugin *plugin, const struct settings *command) MUST_CHECK;
 /* Load the file, and read the settings. Returns an exit code. Call job_done in any case. */
 int job_open(struct job *job, const struct job_options *options) MUST_CHECK;
 void job_done(struct job *job);
+
+/* Return the topic of a target. The index `target_count` stands for the topic of the saved task. */
+static inline const char *job_target_name(const struct job_processor *processor, size_t target)
+{
+    return target < processor->target_count ? processor->targets[target] : processor->checkpoints;
+}
 
 /* Write a line to stderr. Any thread can call it. */
 void job_log(enum log_level level, const char *format, ...) PRINTF_LIKE(2, 3);
@@ -73,6 +79,8 @@ int client_open(struct session *session, rd_kafka_type_t type, rd_kafka_conf_t *
     const struct client_setting *settings) MUST_CHECK;
 /* Return whether an error comes again until the user changes rights, settings or the processor. */
 bool client_error_is_permanent(rd_kafka_resp_err_t error);
+/* Return whether the same request can succeed later. */
+bool client_error_can_pass(rd_kafka_resp_err_t error);
 /* Ask for the metadata of a topic. After success it has this one topic; the caller destroys it. */
 rd_kafka_resp_err_t client_metadata(rd_kafka_t *rk, const char *topic, int timeout_ms,
     const struct rd_kafka_metadata **ret) MUST_CHECK;

@@ -1,52 +1,20 @@
 /* Finds the leaders of a fetcher's partitions, with librdkafka. See fetcher.h. */
-#include "protocol/base/mem.h"
 #include "tools/cluster/fetcher.h"
 #include "tools/cluster/job.h"
 
 enum { METADATA_MS = 1000, TROUBLE_REFRESH_MS = 1000 };
 
-/* Return the broker at an address, which is added if it is new. */
-static struct fetcher_broker *broker_at(
-    struct fetcher *fetcher, const struct rd_kafka_metadata_broker *address)
-{
-    list_foreach (node, &fetcher->brokers) {
-        struct fetcher_broker *known = list_entry(node, struct fetcher_broker, node);
-        if (known->port == address->port && strcmp(known->host, address->host) == 0)
-            return known;
-    }
-    struct fetcher_broker *broker = mem_zalloc(1, sizeof(*broker));
-    broker->host = mem_strdup(address->host);
-    broker->port = address->port;
-    list_append(&fetcher->brokers, &broker->node);
-    return broker;
-}
-
-/* Return the leader of a partition, or NULL if it has none. */
-static struct fetcher_broker *leader_in(
-    struct fetcher *fetcher, const struct rd_kafka_metadata *metadata, int32_t index)
-{
-    const struct rd_kafka_metadata_topic *topic = &metadata->topics[0];
-    int32_t id = -1;
-    for (int i = 0; i < topic->partition_cnt; i++)
-        id = topic->partitions[i].id == index ? topic->partitions[i].leader : id;
-    for (int i = 0; id >= 0 && i < metadata->broker_cnt; i++) {
-        if (metadata->brokers[i].id == id)
-            return broker_at(fetcher, &metadata->brokers[i]);
-    }
-    return NULL;
-}
-
 /* Set the leaders of all partitions of a topic. Without a new one, a partition keeps its leader. */
 static void update_topic(struct fetcher *fetcher, const char *topic)
 {
     const struct rd_kafka_metadata *metadata;
-    rd_kafka_resp_err_t error = client_metadata(fetcher->rk, topic, METADATA_MS, &metadata);
+    rd_kafka_resp_err_t error = client_metadata(fetcher->brokers.rk, topic, METADATA_MS, &metadata);
     list_foreach (node, &fetcher->partitions) {
         struct fetcher_partition *partition = list_entry(node, struct fetcher_partition, node);
         if (strcmp(partition->topic, topic) != 0)
             continue;
-        struct fetcher_broker *leader =
-            error ? NULL : leader_in(fetcher, metadata, partition->index);
+        struct connection *leader =
+            error ? NULL : connections_leader(&fetcher->brokers, metadata, partition->index);
         partition->checked_ns = job_now_ns();
         if (leader && leader != partition->leader) {
             partition->leader = leader;

@@ -72,7 +72,8 @@ static void check_cluster(struct attempt *attempt)
 {
     struct session *session = &attempt->consumer;
     (void)rd_kafka_poll(session->rk, 0);
-    (void)rd_kafka_poll(attempt->producer.rk, 0);
+    if (attempt->producer.rk)
+        (void)rd_kafka_poll(attempt->producer.rk, 0);
     if (!*session->connection_error && !attempt->unreachable)
         return;
     *session->connection_error = '\0';

@@ -57,6 +57,7 @@ struct worker {
     int wake_fd;
     atomic_int_fast64_t stop_ns; /* when it was asked to stop; 0: it was not */
     struct task_stage stage;
+    bool old_cluster; /* a broker is too old for the task's own producer */
     pthread_mutex_t lock;
     struct worker_figures figures; /* protected by `lock` */
     char reason[JOB_ERROR_SIZE];   /* other threads read it only in WORKER_FAILED */
@@ -90,14 +91,17 @@ struct attempt_changelog {
     struct snapshot snapshot;
     struct out batches; /* of the open transaction, for the snapshot */
     int64_t sent;       /* records of the open transaction */
-    int64_t first, end; /* their offsets, from the delivery reports; first -1: there is none yet */
+    int64_t first, end; /* their offsets, as acknowledged; first -1: there is none yet */
     int64_t trimmed;    /* the cluster has no records before this offset */
 };
 
 struct attempt {
     struct worker *worker;
     const struct job_processor *processor;
-    struct session consumer, producer;
+    struct session consumer;
+    const struct producer_table *producer_table; /* it uses one of the next two members */
+    struct session producer;
+    struct own_producer *own_producer;
     struct feeds feeds;
     size_t queue_bytes;
     struct fed_task own, globals; /* globals.task NULL: there are no global tables */
@@ -129,6 +133,10 @@ static inline bool attempt_must_stop(const struct attempt *attempt)
 {
     return atomic_load(&attempt->worker->stop_ns) != 0;
 }
+/* Return whether a worker that must stop has no time left. */
+bool attempt_is_overdue(const struct attempt *attempt);
+/* Return the transactional id of the task. The caller frees it. */
+char *attempt_transactional_id(const struct attempt *attempt);
 /* Wait until records arrive, the worker must stop, or `until_ns`; at most WORKER_POLL_MS. */
 void attempt_wait(struct attempt *attempt, int64_t until_ns);
 /* Ask for the offsets of the first record, and after the last committed one. */
@@ -159,7 +167,24 @@ int restore_stores(struct attempt *attempt) MUST_CHECK;
 /* steps.c: process records until the attempt fails or must stop. */
 int steps_run(struct attempt *attempt) MUST_CHECK;
 
-/* transaction.c: open the producer, and take over the transactional id. */
+enum { PRODUCER_BATCH_BYTES_MAX = 1000000 };
+
+/* A transactional producer: own_producer.c, or library_producer.c where that can't be used. */
+struct producer_table {
+    /* Take over the transactional id. `disconnect` follows in any case, and tries to abort. */
+    int (*connect)(struct attempt *attempt);
+    void (*disconnect)(struct attempt *attempt);
+    int (*begin)(struct attempt *attempt); /* may be NULL */
+    /* Queue a record for a target (see job_target_name). `changelog` may be NULL. */
+    int (*send)(struct attempt *attempt, size_t target, int32_t partition,
+        const struct record_view *record, struct attempt_changelog *changelog);
+    /* Commit the records, and offsets of the group. The request names no generation of the group,
+     * so a rebalance does not abort the transaction. */
+    int (*commit)(struct attempt *attempt, rd_kafka_topic_partition_list_t *offsets);
+};
+extern const struct producer_table own_producer_table, library_producer_table;
+
+/* transaction.c: open a producer, and take over the transactional id. */
 int transaction_connect(struct attempt *attempt) MUST_CHECK;
 void transaction_disconnect(struct attempt *attempt);
 /* Begin a transaction, unless one is open. The next two functions do so, too. */
@@ -173,6 +198,8 @@ int transaction_commit(struct attempt *attempt) MUST_CHECK;
 
 /* changelogs.c: keep a batch of the open transaction for the snapshot of a store. */
 void changelogs_add(struct attempt *attempt, size_t store, struct bytes batch, int32_t count);
+/* Store the offsets of acknowledged records. `offset` is that of the first one; -1: not known. */
+void changelog_delivered(struct attempt_changelog *changelog, int64_t offset, int32_t count);
 /* After a commit: extend the snapshots, and delete what no restore needs any more. */
 void changelogs_committed(struct attempt *attempt);
 

@@ -20,6 +20,7 @@ client_tests = {
   'cli_records': 300,
   'clients': 600,
   'cluster_fetch': 600,
+  'cluster_produce': 600,
   'cluster_runner': 600,
   'console': 300,
   'console_page': 300,
@@ -62,8 +63,8 @@ client_tests = {
 }
 # The broker gets from these what it gets from the other tests, so tools/check leaves the suite `commands` out of the
 # build with sanitizers.
-command_tests = ['cli_admin', 'cli_bench', 'cli_client', 'cli_records', 'cluster_fetch', 'console_page', 'top',
-  'volume']
+command_tests = ['cli_admin', 'cli_bench', 'cli_client', 'cli_records', 'cluster_fetch', 'cluster_produce',
+  'console_page', 'top', 'volume']
 foreach name, seconds : client_tests
   test(name, python, args: files(name + '.py'), suite: name in command_tests ? ['wire', 'commands'] : ['wire'],
     protocol: 'tap', env: wire_env, depends: client_programs + example_modules, timeout: seconds,

@@ -1,7 +1,7 @@
 """two_brokers.py - one Millrace broker that looks like a cluster of two, and whose responses a test can change.
 
 Each of the two is a proxy. The first leads all partitions except those in `moved`. A proxy refuses to fetch the
-partitions of the other one.
+partitions of the other one, and reports an error for writes to them.
 """
 
 import contextlib
@@ -17,6 +17,8 @@ import probe
 NOT_LEADER = 6
 SECOND_ID = 77
 FETCH_BY_NAME_MAX = 12  # later versions have topic ids
+EDITED = ("ApiVersions", "Metadata", "Fetch", "Produce", "FindCoordinator", "InitProducerId", "AddPartitionsToTxn",
+          "AddOffsetsToTxn", "TxnOffsetCommit", "EndTxn")
 Answer = dict[str, typing.Any]
 
 
@@ -30,7 +32,9 @@ def framed(data: bytes) -> bytes:
 
 class TwoBrokers:
     """`on_fetch(node, topic, partition)` can change a partition of a response, block, or raise OSError to close the
-    connection. `node` is 0 or 1. `on_topic(topic)` can change a topic of the metadata."""
+    connection. `node` is 0 or 1. `on_topic(topic)` can change a topic of the metadata. For any API,
+    `on_request(node, name)` and `on_response(node, name, answer)` can block or raise, too; the second one can change
+    the responses of EDITED."""
 
     def __init__(self, settings: dict[str, typing.Any]) -> None:
         self.listeners = [socket.create_server(("127.0.0.1", 0)) for _ in range(2)]
@@ -41,6 +45,8 @@ class TwoBrokers:
         self.fetch_version_max = FETCH_BY_NAME_MAX
         self.on_fetch: typing.Callable[[int, str, Answer], None] = lambda node, topic, partition: None
         self.on_topic: typing.Callable[[Answer], None] = lambda topic: None
+        self.on_request: typing.Callable[[int, str], None] = lambda node, name: None
+        self.on_response: typing.Callable[[int, str, Answer], None] = lambda node, name, answer: None
         for node in range(2):
             threading.Thread(target=self.accept, args=(node,), daemon=True).start()
 
@@ -54,16 +60,20 @@ class TwoBrokers:
             client.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             while True:
                 request = receive_frame(client)
+                key, version = struct.unpack_from(">hh", request)
+                self.on_request(node, probe.apis.by_key[key].name)
                 response = probe.send_and_receive(broker, framed(request))
-                client.sendall(framed(self.change(node, *struct.unpack_from(">hh", request), response)))
+                client.sendall(framed(self.change(node, key, version, response)))
 
     def change(self, node: int, key: int, version: int, response: bytes) -> bytes:
         api = probe.apis.by_key[key]
-        edit = {"ApiVersions": self.versions, "Metadata": self.metadata, "Fetch": self.fetch}.get(api.name)
-        if not edit:
+        if api.name not in EDITED:
             return response
         answer = probe.apis.answer(api.name, version, response)
-        edit(node, answer)
+        edits = {"ApiVersions": self.versions, "Metadata": self.metadata, "Fetch": self.fetch, "Produce": self.produce}
+        if api.name in edits:
+            edits[api.name](node, answer)
+        self.on_response(node, api.name, answer)
         no_tags = b"\0" if messages.has(api.response.flexible, version) and api.name != "ApiVersions" else b""
         return response[:4] + no_tags + messages.encode(api.response, version, answer)
 
@@ -87,3 +97,9 @@ class TwoBrokers:
                     self.on_fetch(node, topic["Topic"], partition)
                 else:
                     partition.update(ErrorCode=NOT_LEADER, Records=b"")
+
+    def produce(self, node: int, answer: Answer) -> None:
+        for topic in answer["Responses"]:
+            for partition in topic["PartitionResponses"]:
+                if node != ((topic["Name"], partition["Index"]) in self.moved):
+                    partition.update(ErrorCode=NOT_LEADER)
