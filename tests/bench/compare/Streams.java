@@ -65,6 +65,9 @@ public class Streams {
     static final ObjectMapper MAPPER = new ObjectMapper().disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES);
     static final Serde<String> TEXT = Serdes.String();
     static final Serde<byte[]> BYTES = Serdes.ByteArray();
+    static final Serde<Long> DIGITS = Serdes.serdeFrom(
+        (topic, count) -> TEXT.serializer().serialize(topic, count.toString()),
+        (topic, data) -> Long.valueOf(TEXT.deserializer().deserialize(topic, data)));
     static final Pattern HASHTAG = Pattern.compile("#[0-9A-Za-z_]+");
     static final int PRICE_MIN = 90;
 
@@ -112,9 +115,17 @@ public class Streams {
             .groupByKey()
             .count()
             .toStream()
-            .to(out, Produced.with(TEXT, Serdes.serdeFrom(
-                (topic, count) -> TEXT.serializer().serialize(topic, count.toString()),
-                (topic, data) -> Long.valueOf(TEXT.deserializer().deserialize(topic, data)))));
+            .to(out, Produced.with(TEXT, DIGITS));
+    }
+
+    /** Count each word of the lines. */
+    static void words(StreamsBuilder builder, String lines, String out) {
+        builder.stream(lines, Consumed.with(BYTES, TEXT))
+            .flatMap((key, line) -> Stream.of(line.split(" ")).map(word -> KeyValue.pair(word, "")).toList())
+            .groupByKey(Grouped.with(TEXT, TEXT))
+            .count()
+            .toStream()
+            .to(out, Produced.with(TEXT, DIGITS));
     }
 
     /** Count the clicks of each session, which ends after 30 s without a click, and write each count once. */
@@ -159,6 +170,7 @@ public class Streams {
             case "count" -> count(builder, clicks, out);
             case "sessions" -> sessions(builder, clicks, out);
             case "trending" -> trending(builder, clicks, out);
+            case "words" -> words(builder, clicks, out);
             default -> throw new IllegalArgumentException(job);
         }
         return builder.build();

@@ -21,7 +21,8 @@ use most of the CPU in the first minute, and none in a long run. Memory is what 
              known
 
 With --cluster, `millrace process run -b` takes the place of the Millrace broker: it runs the jobs over stored records
-against the same Apache Kafka as Kafka Streams.
+against the same Apache Kafka as Kafka Streams. There is one more job, `words`: a word count through an internal topic.
+Its records are the lines and the words.
 
 The defaults keep a run short. More records (--records 1000000) give steadier figures, and warm up the JVMs better.
 """
@@ -43,6 +44,7 @@ import timing
 from sides import KafkaStreams, Millrace, Runner, Side, Use, cpu_seconds, memory_mib, use
 
 JOBS = ["filter", "join", "sessions", "count", "trending"]
+CLUSTER_JOBS = [*JOBS, "words"]
 PARTITIONS = 4
 BATCH_SIZE = 65536
 DONE_S = 600
@@ -50,6 +52,7 @@ CLICKS_MS = 300000    # from the first to the last click
 CLOSING_MS = 200000   # after the last click, a record in each partition closes all windows
 CLICKS_OF_USER = 15
 TAGS = 100000
+WORDS_OF_LINE = 9
 
 
 # ---- records ---------------------------------------------------------------------------------------------
@@ -74,6 +77,15 @@ def write_records(directory: pathlib.Path, count: int) -> None:
                                    "value": {"name": f"user{user}", "country": f"C{user % 200}"}}) + "\n")
 
 
+def write_lines(path: pathlib.Path, count: int) -> None:
+    """Write lines of text; with their words they are `count` records."""
+    chance = random.Random(3)
+    with open(path, "w", encoding="ascii") as file:
+        for number in range(count // (WORDS_OF_LINE + 1)):
+            words = (f"word{int(chance.random() ** 4 * TAGS)}" for _ in range(WORDS_OF_LINE))
+            file.write(json.dumps({"partition": number % PARTITIONS, "value": " ".join(words)}) + "\n")
+
+
 def store(sides: list[Side], topic: str, path: pathlib.Path) -> None:
     for broker in {side.broker for side in sides}:
         harness.millrace("topics", "create", topic, "-p", str(PARTITIONS), broker=broker)
@@ -85,7 +97,7 @@ def store(sides: list[Side], topic: str, path: pathlib.Path) -> None:
 def results(side: Side, job: str, name: str) -> list[typing.Any]:
     """Return the records that a job has written, in the same order for both sides; of each key the last value."""
     lines = harness.millrace("consume", f"{name}-out", "-F", "%k %v\\n", broker=side.broker).stdout.splitlines()
-    if job == "count":
+    if job in ("count", "words"):
         return sorted(dict(line.split(b" ") for line in lines).items())
     if job != "trending":
         return sorted(lines)
@@ -135,7 +147,7 @@ def compare_job(sides: list[Side], job: str, rounds: int, skip: int) -> None:
         found = []
         for side, row in zip(sides, runs):
             name = f"{job}-{number}-{type(side).__name__}"
-            row.append(run_job(side, job, name, "clicks", skip))
+            row.append(run_job(side, job, name, "lines" if job == "words" else "clicks", skip))
             side.stop(name)
             if number == 0:
                 found.append(results(side, job, name))
@@ -210,9 +222,12 @@ def main() -> None:
     parser.add_argument("--records", type=int, default=300000)
     parser.add_argument("--keys", type=int, default=1000000)
     chosen = parser.parse_args()
-    jobs = chosen.jobs.split(",") if chosen.jobs else JOBS if chosen.cluster else [*JOBS, *OTHERS]
-    if chosen.cluster and not (os.environ.get("KAFKA_LIBS") and set(jobs) <= set(JOBS)):
-        parser.error(f"--cluster needs KAFKA_LIBS, and has only the jobs {', '.join(JOBS)}")
+    known = CLUSTER_JOBS if chosen.cluster else [*JOBS, *OTHERS]
+    jobs = chosen.jobs.split(",") if chosen.jobs else known
+    if not set(jobs) <= set(known):
+        parser.error(f"the jobs are {', '.join(known)}")
+    if chosen.cluster and not os.environ.get("KAFKA_LIBS"):
+        parser.error("--cluster needs KAFKA_LIBS")
     with tempfile.TemporaryDirectory(prefix="compare-") as name:
         directory = pathlib.Path(name)
         sides: list[Side] = []
@@ -222,6 +237,9 @@ def main() -> None:
         write_records(directory, chosen.records)
         store(sides, "clicks", directory / "clicks")
         store(sides, "users", directory / "users")
+        if "words" in jobs:
+            write_lines(directory / "lines", chosen.records)
+            store(sides, "lines", directory / "lines")
         print(f"{'':24}{'records per':>12}{'CPU-us per record:':>20}{'memory in MiB:':>20}\n"
               f"{'':24}{'CPU-second':>12}{'application, broker':>20}{'application, broker':>20}")
         for job in jobs:

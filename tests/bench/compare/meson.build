@@ -1,6 +1,7 @@
 # The plugins of compare.py: build/tests/bench/compare/NAME.so.
-foreach name : ['count', 'filter', 'join', 'sessions']
-  bench_programs += shared_module(name, name + '.c', name_prefix: '',
+foreach name, source : {'count': 'count.c', 'filter': 'filter.c', 'join': 'join.c', 'sessions': 'sessions.c',
+    'words': '../../wire/lib/plugins/words.c'}
+  bench_programs += shared_module(name, source, name_prefix: '',
     include_directories: [processor_include, root_include],
     gnu_symbol_visibility: 'hidden', link_args: plugin_link_args, build_by_default: false)
 endforeach

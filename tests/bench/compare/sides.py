@@ -62,6 +62,8 @@ def plugin_words(job: str, name: str, topic: str) -> tuple[pathlib.Path, list[st
     plugin, ends = harness.BUILD / "tests" / "bench" / "compare" / f"{job}.so", ("clicks", "out")
     if job == "trending":
         plugin, ends = harness.BUILD / "processors" / "hashtags.so", ("posts", "trending")
+    if job == "words":
+        ends = ("lines", "word-counts")
     return plugin, ["-c", f"input.{ends[0]}={topic}", "-c", f"output.{ends[1]}={name}-out", "-c", "idle.advance=none",
                     "-c", "idle.ms=1h"]
 
@@ -155,10 +157,12 @@ class Runner:
     def __init__(self, broker: kafka.Kafka, directory: pathlib.Path) -> None:
         self.broker, self.directory, self.log = broker, directory, directory / "runner.log"
         self.process: subprocess.Popen | None = None
+        self.groups: list[str] = []
 
     def start(self, job: str, name: str, topic: str) -> None:
         """Run a job that reads `topic` and writes `name`-out."""
         plugin, words = plugin_words(job, name, topic)
+        self.groups = [f"{name}-split", f"{name}-count"] if job == "words" else [name]
         self.process = runners.start(self.broker, plugin, self.log, "--name", name, "--state-dir",
                                      self.directory / name, *words)
 
@@ -170,7 +174,8 @@ class Runner:
     def progress(self, name: str) -> tuple[int, bool]:
         """Return the number of processed records, and whether these are all."""
         runners.assert_runs(self.process, self.log)
-        return group_progress(self.broker, name)
+        counts, done = zip(*(group_progress(self.broker, group) for group in self.groups))
+        return sum(counts), all(done)
 
     def pids(self) -> tuple[list[int], int]:
         """Return the processes of the application, and that of the broker."""
