@@ -96,13 +96,37 @@ static bool nullable_struct(const struct field *field)
            field->nullable.min <= field->nullable.max;
 }
 
-/* Store `value` as a number of this type. Copying the first bytes of `value` is enough: the machine
- * is little-endian, so the low bytes come first. */
+/* Load and store a little-endian number, as the machine has it, of 1, 2, 4 or 8 bytes. A memcpy of
+ * a variable size would take several times as long. */
+static inline uint64_t load_width(const void *at, size_t width)
+{
+    switch (width) {
+    case 1: return *(const uint8_t *)at;
+    case 2: return le_get16(at);
+    case 4: return le_get32(at);
+    default: return le_get64(at);
+    }
+}
+
+static inline void store_width(void *at, uint64_t value, size_t width)
+{
+    switch (width) {
+    case 1: *(uint8_t *)at = (uint8_t)value; return;
+    case 2: le_put16(at, (uint16_t)value); return;
+    case 4: le_put32(at, (uint32_t)value); return;
+    default: le_put64(at, value); return;
+    }
+}
+
+/* Return the low `width` bytes of `value` in the opposite order. */
+static inline uint64_t swap_width(uint64_t value, size_t width)
+{
+    return __builtin_bswap64(value) >> (64 - 8 * width);
+}
+
 static void store_number(uint8_t type, void *at, uint64_t value)
 {
-    if (type == FIELD_BOOL)
-        value = value != 0;
-    memcpy(at, &value, widths[type]);
+    store_width(at, type == FIELD_BOOL ? value != 0 : value, widths[type]);
 }
 
 /* ---- defaults ---- */
@@ -176,7 +200,8 @@ static bool field_is_default(const struct field *field, const void *base)
         memcpy(&records, at, sizeof(records));
         return !records.data && !records.source;
     case FIELD_UUID: return memcmp(at, &(struct uuid){ { 0 } }, sizeof(struct uuid)) == 0;
-    default: return memcmp(at, &initial, widths[field->type]) == 0;
+    default:
+        return load_width(at, widths[field->type]) == load_width(&initial, widths[field->type]);
     }
 }
 
@@ -227,10 +252,7 @@ static const uint8_t *decode_bytes(struct decoding *d, size_t size)
 static uint64_t decode_number(struct decoding *d, size_t width)
 {
     const uint8_t *at = decode_bytes(d, width);
-    uint64_t value = 0;
-    for (size_t i = 0; at && i < width; i++)
-        value = value << 8 | at[i];
-    return value;
+    return at ? swap_width(load_width(at, width), width) : 0;
 }
 
 static uint32_t decode_uvarint(struct decoding *d)
@@ -481,19 +503,16 @@ static void encode_bytes(struct encoding *e, const void *data, size_t size)
 /* Write the low `width` bytes of `value`, big-endian. */
 static void encode_number(struct encoding *e, uint64_t value, size_t width)
 {
-    uint8_t wire[8];
-    be_put64(wire, value);
-    encode_bytes(e, wire + 8 - width, width);
+    if (e->to)
+        store_width(e->to + e->len, swap_width(value, width), width);
+    e->len += width;
 }
 
 static void encode_uvarint(struct encoding *e, uint32_t value)
 {
-    uint8_t wire[5];
-    size_t size = 0;
     for (; value >= 128; value >>= 7)
-        wire[size++] = (uint8_t)(value | 128);
-    wire[size++] = (uint8_t)value;
-    encode_bytes(e, wire, size);
+        encode_number(e, value | 128, 1);
+    encode_number(e, value, 1);
 }
 
 static void encode_null(struct encoding *e, size_t width, bool compact, bool nullable)
@@ -575,17 +594,13 @@ static void encode_struct(struct encoding *e, const struct struct_table *table, 
 static void encode_value(struct encoding *e, const struct field *field, const void *from)
 {
     bool compact = e->flexible && !field->never_flexible;
-    uint64_t number = 0;
     switch (field->type) {
     case FIELD_STRUCT: encode_struct(e, field->child, from); return;
     case FIELD_STRING:
     case FIELD_BYTES: encode_run(e, field, from, compact); return;
     case FIELD_RECORDS: encode_records(e, field, from, compact); return;
     case FIELD_UUID: encode_bytes(e, from, sizeof(struct uuid)); return;
-    default:
-        memcpy(&number, from, widths[field->type]);
-        encode_number(e, number, widths[field->type]);
-        return;
+    default: encode_number(e, load_width(from, widths[field->type]), widths[field->type]); return;
     }
 }
 
