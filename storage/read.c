@@ -310,9 +310,9 @@ static void read_job_update_segment(struct read_job *job, struct segment *segmen
 static void read_job_release_segment(struct read_job *job)
 {
     struct segment *segment = job->segment;
-    if (job->opened)
-        file_cache_add_file(&job->storage->file_cache, segment, job->reader.file);
     read_job_update_segment(job, segment);
+    if (job->opened)
+        file_cache_offer_file(&job->storage->file_cache, segment, job->reader.file);
     if (job->hint && job->status == 0)
         segment_set_hint(segment, &job->location);
     segment->users--;

@@ -13,14 +13,18 @@ void file_cache_init(struct file_cache *cache, const struct disk_table *disk, ui
         .files_max = files_max,
         .index_bytes_max = index_bytes_max,
     };
-    list_init(&cache->used);
+    list_init(&cache->open);
+    list_init(&cache->indexed);
 }
 
 void file_cache_touch(struct file_cache *cache, struct segment *segment)
 {
-    list_remove(&segment->cache_link);
-    if (segment->file || segment->index.entries || segment->extents)
-        list_append(&cache->used, &segment->cache_link);
+    list_remove(&segment->open_link);
+    list_remove(&segment->index_link);
+    if (segment->file)
+        list_append(&cache->open, &segment->open_link);
+    if (segment->index.entries || segment->extents)
+        list_append(&cache->indexed, &segment->index_link);
 }
 
 void file_cache_add_file(struct file_cache *cache, struct segment *segment, struct disk_file *file)
@@ -34,6 +38,17 @@ void file_cache_add_file(struct file_cache *cache, struct segment *segment, stru
     file_cache_touch(cache, segment);
 }
 
+void file_cache_offer_file(
+    struct file_cache *cache, struct segment *segment, struct disk_file *file)
+{
+    bool is_new = !segment->file && !segment->dropped;
+    file_cache_add_file(cache, segment, file);
+    if (!is_new || cache->files <= cache->files_max || ++cache->misses % FILE_CACHE_ADMITS == 0)
+        return;
+    list_remove(&segment->open_link);
+    list_prepend(&cache->open, &segment->open_link);
+}
+
 static void cache_close_file(struct file_cache *cache, struct segment *segment)
 {
     if (!segment->file)
@@ -41,6 +56,7 @@ static void cache_close_file(struct file_cache *cache, struct segment *segment)
     cache->disk->close(segment->file);
     segment->file = NULL;
     cache->files--;
+    list_remove(&segment->open_link);
 }
 
 static size_t cache_segment_bytes(const struct segment *segment)
@@ -55,29 +71,30 @@ static void cache_drop_index(struct file_cache *cache, struct segment *segment)
     mem_free(segment->extents);
     segment->extents = NULL;
     index_drop(&segment->index, (uint32_t)segment->meta.size);
+    list_remove(&segment->index_link);
 }
 
 void file_cache_remove(struct file_cache *cache, struct segment *segment)
 {
     cache_close_file(cache, segment);
     cache_drop_index(cache, segment);
-    list_remove(&segment->cache_link);
 }
 
 void file_cache_evict(struct file_cache *cache)
 {
-    if (cache->files <= cache->files_max && cache->index_bytes <= cache->index_bytes_max)
-        return;
-    list_foreach_safe (node, following, &cache->used) {
-        struct segment *segment = list_entry(node, struct segment, cache_link);
-        if (cache->index_bytes > cache->index_bytes_max && segment->users == 0)
-            cache_drop_index(cache, segment);
-        if (cache->files > cache->files_max && segment->users == 0 && list_empty(&segment->dirty))
-            cache_close_file(cache, segment);
-        if (!segment->file && !segment->index.entries && !segment->extents)
-            list_remove(&segment->cache_link);
-        if (cache->files <= cache->files_max && cache->index_bytes <= cache->index_bytes_max)
+    list_foreach_safe (node, following, &cache->open) {
+        struct segment *segment = list_entry(node, struct segment, open_link);
+        if (cache->files <= cache->files_max)
             break;
+        if (segment->users == 0 && list_empty(&segment->dirty))
+            cache_close_file(cache, segment);
+    }
+    list_foreach_safe (node, following, &cache->indexed) {
+        struct segment *segment = list_entry(node, struct segment, index_link);
+        if (cache->index_bytes <= cache->index_bytes_max)
+            break;
+        if (segment->users == 0)
+            cache_drop_index(cache, segment);
     }
 }
 

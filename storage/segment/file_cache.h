@@ -6,6 +6,10 @@
  * If a limit is exceeded, file_cache_evict closes files or frees indexes, least recently used
  * first. It skips segments that a job uses. A file with unsynced data stays open, because only then
  * a later sync reports that the kernel failed to write some of this data.
+ *
+ * A consumer of many partitions reads their files in a cycle. If they are more than the cache holds,
+ * closing the least recently used file would always close the next one to be read. So a full cache
+ * keeps only one in FILE_CACHE_ADMITS of the files that readers open.
  */
 #ifndef STORAGE_SEGMENT_FILE_CACHE_H
 #define STORAGE_SEGMENT_FILE_CACHE_H
@@ -21,12 +25,15 @@ struct index;
 struct index_entry;
 struct segment;
 
+enum { FILE_CACHE_ADMITS = 16 };
+
 struct file_cache {
-    /* The segments that have an open file or an index, least recently used first. */
-    struct list used;
+    /* The segments that have an open file, and those with an index; least recently used first. */
+    struct list open, indexed;
     const struct disk_table *disk;
     uint32_t files, files_max;
     uint32_t opening; /* number of files that running jobs are opening for the cache */
+    uint32_t misses;  /* number of files that readers have opened while the cache was full */
     size_t index_bytes, index_bytes_max;
 };
 
@@ -37,6 +44,9 @@ void file_cache_touch(struct file_cache *cache, struct segment *segment);
 /* Give an open file to the segment. Close `file` instead if the segment already has an open file or
  * was dropped. */
 void file_cache_add_file(struct file_cache *cache, struct segment *segment, struct disk_file *file);
+/* The same for a file that a reader has opened. It may be the next one to be closed. */
+void file_cache_offer_file(
+    struct file_cache *cache, struct segment *segment, struct disk_file *file);
 /* Close the segment's file and free its index. */
 void file_cache_remove(struct file_cache *cache, struct segment *segment);
 /* Close files and free indexes until the cache is within its limits, or until nothing more can be

@@ -15,7 +15,8 @@ struct segment *segment_create(
     segment->meta = *meta;
     segment->hint_offset = -1;
     segment->fresh_from = meta->size;
-    list_init(&segment->cache_link);
+    list_init(&segment->open_link);
+    list_init(&segment->index_link);
     list_init(&segment->dirty);
     list_init(&segment->finalizer_link);
     index_init(&segment->index, index_step, (uint32_t)meta->size);
@@ -25,7 +26,8 @@ struct segment *segment_create(
 void segment_destroy(struct segment *segment)
 {
     CHECK(!segment->file && segment->users == 0);
-    CHECK(list_empty(&segment->cache_link) && list_empty(&segment->dirty));
+    CHECK(list_empty(&segment->open_link) && list_empty(&segment->index_link) &&
+          list_empty(&segment->dirty));
     CHECK(list_empty(&segment->finalizer_link) && !segment->early_footer);
     index_done(&segment->index);
     verified_ranges_done(&segment->verified);

@@ -106,7 +106,7 @@ struct segment {
     bool name_dirty;   /* the file's directory entry is not synced */
 
     /* Used by readers. */
-    struct list cache_link; /* in file_cache.used */
+    struct list open_link, index_link; /* in file_cache.open and file_cache.indexed */
     struct index index;
     uint64_t *extents; /* hashes from the footer, or NULL if it is not loaded */
     /* ranges that were verified or found damaged since the start */

@@ -11,6 +11,7 @@
 #include "protocol/record.h"
 #include "storage/large_batch.h"
 #include "storage/put_durability.h"
+#include "storage/segment/file_cache.h"
 #include "storage/segment/index.h"
 #include "tests/test.h"
 #include "tests/unit/storage/storage_test.h"
@@ -131,6 +132,33 @@ TEST(log, limits_its_open_files)
     storage_test_kill(&test);
     for (int32_t i = 0; i < 12; i++)
         storage_test_check(&test, storage_test_log(&test, "t", i));
+    storage_test_end(&test);
+}
+
+TEST(log, reading_more_files_than_the_cache_holds_keeps_most_of_them_open)
+{
+    enum { LOGS = 24, OPEN = 20 };
+    struct storage_test test;
+    storage_test_setup(&test);
+    test.config.segment_files_max = OPEN;
+    storage_test_open(&test);
+    struct topic *topic = storage_test_create(&test, "t", LOGS, NULL, NULL);
+    for (int32_t i = 0; i < LOGS; i++)
+        cr_assert_eq(storage_test_append(&test, topic->logs[i], 5, 1), 0);
+    storage_test_reopen(&test);
+    for (int round = 0; round < 10; round++) {
+        uint64_t opens = test.platform.calls[CALL_OPEN];
+        for (int32_t i = 0; i < LOGS; i++)
+            storage_test_check(&test, storage_test_log(&test, "t", i));
+        cr_assert(round == 0 || test.platform.calls[CALL_OPEN] - opens <= LOGS - OPEN + 1);
+    }
+    /* A file that is read again and again gets its place in the full cache. */
+    for (int32_t i = 0; i < LOGS; i++) {
+        uint64_t opens = test.platform.calls[CALL_OPEN];
+        for (int read = 0; read < 3 * FILE_CACHE_ADMITS; read++)
+            storage_test_check(&test, storage_test_log(&test, "t", i));
+        cr_assert_leq(test.platform.calls[CALL_OPEN] - opens, FILE_CACHE_ADMITS);
+    }
     storage_test_end(&test);
 }
 
