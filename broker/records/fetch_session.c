@@ -166,12 +166,19 @@ static struct fetch_session_partition *session_find_key(
     return node ? container_of(node, struct fetch_session_partition, node) : NULL;
 }
 
-struct fetch_session_partition *fetch_session_find_partition(
-    const struct fetch_session *session, const struct fetch_partition *want)
+struct fetch_session_partition *fetch_session_next_partition(
+    const struct fetch_session *session, struct list **cursor, const struct fetch_partition *want)
 {
     struct partition_key key =
         session_partition_key(session, want->topic, &want->topic_id, want->asked.partition);
-    return session_find_key(session, &key);
+    struct fetch_session_partition *part =
+        *cursor == &session->parts ? NULL
+                                   : list_entry(*cursor, struct fetch_session_partition, link);
+    if (!part || session_compare_partition(&key, &part->node) != 0)
+        part = session_find_key(session, &key);
+    if (part)
+        *cursor = part->link.next;
+    return part;
 }
 
 struct fetch_session_partition *fetch_session_add(struct fetch_sessions *sessions,

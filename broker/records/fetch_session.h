@@ -102,10 +102,11 @@ struct fetch_session_partition *fetch_session_add(struct fetch_sessions *session
  * otherwise by `topic`. */
 void fetch_session_forget(struct fetch_sessions *sessions, struct fetch_session *session,
     struct bytes topic, const struct uuid *topic_id, int32_t partition);
-/* Returns the partition of the session that `want` names, or NULL if the session does not have
- * it. */
-struct fetch_session_partition *fetch_session_find_partition(
-    const struct fetch_session *session, const struct fetch_partition *want);
+/* Returns the partition of the session that `want` names, or NULL if the session does not have it.
+ * Needs no search if the partitions are asked for in the session's order: *cursor begins at
+ * session->parts.next, and is moved after each partition that is found. */
+struct fetch_session_partition *fetch_session_next_partition(
+    const struct fetch_session *session, struct list **cursor, const struct fetch_partition *want);
 /* Stores the high watermark and the log start offset of a response row in the session's
  * partition. */
 void fetch_session_note_sent(

@@ -343,9 +343,10 @@ static bool fetch_select_rows(struct fetch *fetch, bool *include)
         response->error_code = KAFKA_ERROR_INVALID_FETCH_SESSION_EPOCH;
         return false;
     }
+    struct list *cursor = session->parts.next;
     for (size_t i = 0; i < fetch->part_count; i++) {
         struct fetch_session_partition *part =
-            fetch_session_find_partition(session, &fetch->partitions[i]);
+            fetch_session_next_partition(session, &cursor, &fetch->partitions[i]);
         include[i] = part && fetch_session_include_row(session, part, &fetch->rows[i]);
     }
     return true;
@@ -1025,6 +1026,7 @@ void handle_fetch(struct request *request)
     struct fetch *fetch = request_alloc(request, sizeof(*fetch));
     if (!fetch)
         return;
+    request->arena.pool = request->broker->platform->buffers; /* for many partitions */
     fetch->request = request;
     fetch->memory_waiter.room = fetch_memory_available;
     list_init(&fetch->memory_waiter.link);

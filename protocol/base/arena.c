@@ -3,22 +3,44 @@
  * own size. */
 #include "protocol/base/arena.h"
 
+#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 
+#include "protocol/base/buffer.h"
 #include "protocol/base/mem.h"
 
 enum { CHUNK_MIN = 1024, CHUNK_MAX = 256 * 1024, ALIGNMENT = 16 };
 
 struct arena_chunk {
     struct arena_chunk *next;
-    size_t size, used; /* size of `data` in bytes, and how many of them are allocated */
+    struct buffer *block; /* contains the chunk; NULL: it is from the heap */
+    size_t size, used;    /* size of `data` in bytes, and how many of them are allocated */
     _Alignas(ALIGNMENT) unsigned char data[];
 };
 
 void arena_init(struct arena *arena, size_t limit)
 {
     *arena = (struct arena){ .limit = limit };
+}
+
+static struct arena_chunk *chunk_create(struct buffer_pool *pool, size_t size)
+{
+    size_t bytes = sizeof(struct arena_chunk) + size;
+    bool aligned = sizeof(struct buffer) % ALIGNMENT == 0; /* the data follows this struct */
+    struct buffer *block = pool && aligned && size > CHUNK_MAX ? buffer_create(pool, bytes) : NULL;
+    struct arena_chunk *chunk = block ? (void *)block->data : mem_try_alloc(bytes);
+    if (chunk)
+        *chunk = (struct arena_chunk){ .block = block, .size = size };
+    return chunk;
+}
+
+static void chunk_free(struct arena_chunk *chunk)
+{
+    if (chunk->block)
+        buffer_unref(chunk->block);
+    else
+        mem_free(chunk);
 }
 
 static struct arena_chunk *chunk_add(struct arena *arena, size_t need)
@@ -34,12 +56,10 @@ static struct arena_chunk *chunk_add(struct arena *arena, size_t need)
         size = left;
     if (size < need)
         size = need;
-    struct arena_chunk *chunk = mem_try_alloc(sizeof(*chunk) + size);
+    struct arena_chunk *chunk = chunk_create(arena->pool, size);
     if (!chunk)
         return NULL;
     chunk->next = arena->chunks;
-    chunk->size = size;
-    chunk->used = 0;
     arena->chunks = chunk;
     arena->held += sizeof(*chunk) + size;
     return chunk;
@@ -79,7 +99,7 @@ void arena_reset(struct arena *arena)
         if (!kept && chunk->size <= CHUNK_MAX)
             kept = chunk;
         else
-            mem_free(chunk);
+            chunk_free(chunk);
     }
     if (kept) {
         kept->next = NULL;
@@ -87,6 +107,7 @@ void arena_reset(struct arena *arena)
     }
     arena->chunks = kept;
     arena->used = 0;
+    arena->pool = NULL;
     arena->held = kept ? sizeof(*kept) + kept->size : 0;
 }
 
@@ -95,7 +116,7 @@ void arena_done(struct arena *arena)
     while (arena->chunks) {
         struct arena_chunk *chunk = arena->chunks;
         arena->chunks = chunk->next;
-        mem_free(chunk);
+        chunk_free(chunk);
     }
     arena->used = arena->held = 0;
 }

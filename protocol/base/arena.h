@@ -12,6 +12,7 @@
 #include "protocol/base/check.h"
 
 struct arena_chunk;
+struct buffer_pool;
 
 struct arena {
     struct arena_chunk *chunks; /* newest first */
@@ -21,6 +22,9 @@ struct arena {
      * after a reset. `held` can then exceed the limit, because arena_reset keeps a chunk; in this
      * case no chunk is added. */
     size_t limit;
+    /* If not NULL, large allocations reuse the blocks of this pool, which saves page faults. Then
+     * only the pool's thread may use the arena. arena_reset sets it to NULL. */
+    struct buffer_pool *pool;
 };
 
 /* Initialize an arena. Allocates no memory yet. */

@@ -53,6 +53,23 @@ TEST(fetch_session, a_full_cache_evicts_as_kafka_does)
     cr_assert_eq(sessions.bytes, 0);
 }
 
+TEST(fetch_session, partitions_are_found_in_any_order)
+{
+    struct random random = random_seeded(1);
+    struct fetch_sessions sessions;
+    const int32_t asked[] = { 0, 1, 3, 2, 7, 3, 0 };
+    fetch_sessions_init(&sessions, &random, 1, 1 << 20);
+    struct fetch_session *session = make(&sessions, 4, 0);
+    struct list *cursor = session->parts.next;
+    for (size_t i = 0; i < ARRAY_COUNT(asked); i++) {
+        struct fetch_partition want = { .topic = bytes_text("t"), .asked.partition = asked[i] };
+        const struct fetch_session_partition *part =
+            fetch_session_next_partition(session, &cursor, &want);
+        cr_assert_eq(part ? part->want.asked.partition : -1, asked[i] < 4 ? asked[i] : -1);
+    }
+    fetch_sessions_done(&sessions);
+}
+
 TEST(fetch_session, memory_is_limited)
 {
     struct random random = random_seeded(1);

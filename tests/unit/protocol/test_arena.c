@@ -4,6 +4,7 @@
 #include <stdint.h>
 #include <string.h>
 
+#include "protocol/base/buffer.h"
 #include "tests/test.h"
 
 TEST(arena, hands_out_zeroed_aligned_memory)
@@ -53,4 +54,26 @@ TEST(arena, takes_no_more_than_its_limit)
         cr_assert_geq(arena.used, piece < 100 ? 9000 : 5000, "pieces of %zu", piece);
         arena_done(&arena);
     }
+}
+
+TEST(arena, large_allocations_reuse_zeroed_blocks_of_a_pool)
+{
+    enum { LARGE = 1 << 20 };
+    struct buffer_pool pool;
+    struct arena arena;
+    buffer_pool_init(&pool, 4 * LARGE);
+    arena_init(&arena, 4 * LARGE);
+    for (int round = 0; round < 2; round++) {
+        arena.pool = &pool;
+        cr_assert_not_null(arena_alloc(&arena, 100));
+        cr_assert_eq(pool.out, 0);
+        unsigned char *large = arena_alloc(&arena, LARGE);
+        cr_assert(pool.out >= LARGE && pool.kept == 0);
+        cr_assert_eq(large[LARGE - 1], 0);
+        large[LARGE - 1] = 1;
+        arena_reset(&arena);
+        cr_assert(pool.out == 0 && pool.kept >= LARGE && !arena.pool);
+    }
+    arena_done(&arena);
+    buffer_pool_done(&pool);
 }
