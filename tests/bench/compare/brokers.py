@@ -10,6 +10,7 @@ Both brokers keep their data in TMPDIR. The exit code is 1 if a measurement or a
     tls           produce and consume over TLS 1.3, with `millrace bench` and with librdkafka as the client
     latency       from produce to consume at a fixed rate, with 24 partitions and 50 producers
     housekeeping  the same while segments of 1 MiB are rolled, compacted and deleted
+    floor         a loop that only moves the bytes, and one that only sleeps: the limits of the machine
     scale         CPU per record with ten times the bytes, partitions and connections
     jobs          compare.py: processing jobs beside Kafka Streams
 
@@ -31,12 +32,13 @@ import typing
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parent), str(HERE.parents[1] / "wire" / "lib")]
 import broker as setup
+import floor
 import harness
 import sides
 
 # option: (short run, --full, help)
 SIZES = {
-    "rounds": (3, 5, "rounds of durability, tls and jobs"),
+    "rounds": (3, 5, "rounds of durability, tls, floor and jobs"),
     "mb": (128, 1000, "MB that a round writes"),
     "small_s": (1, 5, "seconds of small requests in a round"),
     "warm_up_s": (10, 60, "seconds of load before the first measurement"),
@@ -144,6 +146,7 @@ class Table:
     def __init__(self, names: list[str]) -> None:
         self.names = names
         self.rows: dict[str, dict[str, list[float]]] = {}
+        self.floors: dict[str, list[float]] = {}
         self.failures: list[str] = []
 
     def measure(self, title: str, pair: list[Side], rounds: int, measure: typing.Callable[[Side], Figures]) -> None:
@@ -168,6 +171,10 @@ class Table:
             if len(self.names) == 2:
                 cells.append(lead_text(title, *(row.get(name, []) for name in self.names)))
             print(f"| {title} | " + " | ".join(cells) + " |")
+        if self.floors:
+            print("\n| median [least - most] | the machine alone |\n|---|--:|")
+        for title, values in self.floors.items():
+            print(f"| {title} | {cell_text(values)} |")
         for failure in self.failures:
             print(f"\nFailed: {failure}")
 
@@ -329,16 +336,28 @@ def growth(side: Side, cost: typing.Callable[[Side, int, int], Figures], most: i
                                                                (f"{mode}, growth", many[mode] / few[mode]))}
 
 
+def run_floor(chosen: argparse.Namespace, table: Table, tls: typing.Any) -> None:
+    for _ in range(chosen.rounds):
+        for title, measure in (("no flush", lambda: floor.throughput(chosen.mb, None)),
+                               ("TLS", lambda: floor.throughput(chosen.mb, tls)), ("waking late", floor.lateness)):
+            settle(chosen.mb)
+            for row, value in measure().items():
+                table.floors.setdefault(f"{title}: {row}", []).append(value)
+
+
 def run_loads(chosen: argparse.Namespace, table: Table) -> None:
     """Run the parts that share one pair of brokers."""
-    tls = setup.Tls("TLS_AES_256_GCM_SHA384") if "tls" in chosen.parts else None
+    tls = setup.Tls("TLS_AES_256_GCM_SHA384") if {"tls", "floor"} & set(chosen.parts) else None
+    secure = "tls" in chosen.parts
     with brokers(chosen, DELETE_AT_ONCE | FREQUENT_CHECKS, tls) as pair:
         for title in DURABILITIES if "durability" in chosen.parts else ():
             table.measure(title, pair, chosen.rounds, lambda side: throughput(side, chosen, title))
-        for title, load in (("TLS", bench_over_tls), ("TLS, librdkafka", librdkafka_over_tls)) if tls else ():
+        for title, load in (("TLS", bench_over_tls), ("TLS, librdkafka", librdkafka_over_tls)) if secure else ():
             for side in pair:
                 load(side, tls, chosen.mb)  # to warm up
             table.measure(title, pair, chosen.rounds, lambda side: load(side, tls, chosen.mb))
+        if "floor" in chosen.parts:
+            run_floor(chosen, table, tls)
         for title in ("no flush", "defaults") if "latency" in chosen.parts else ():
             table.measure(f"latency, {title}", pair, 1, lambda side: latency(side, chosen, title, False))
         if "housekeeping" in chosen.parts:
@@ -365,7 +384,7 @@ def run_jobs(chosen: argparse.Namespace) -> bool:
 
 
 def read_options() -> argparse.Namespace:
-    parts = ["durability", "tls", "latency", "housekeeping", "scale", "jobs"]
+    parts = ["durability", "tls", "latency", "housekeeping", "floor", "scale", "jobs"]
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--parts", type=lambda text: text.split(","), default=parts, help="default: all")
     parser.add_argument("--full", action="store_true", help="take the sizes in brackets, and run all jobs")
@@ -395,7 +414,7 @@ def main() -> None:
         if "scale" in chosen.parts:
             run_scale(chosen, table)
     finally:
-        if table.rows or table.failures:
+        if table.rows or table.floors or table.failures:
             table.print()
     jobs_failed = "jobs" in chosen.parts and not run_jobs(chosen)
     sys.exit(1 if table.failures or jobs_failed else 0)
