@@ -1,7 +1,7 @@
 """floor.py - what the machine takes for the least that a broker has to do: the part `floor` of brokers.py.
 
 One thread moves bytes between a file and a connection to 127.0.0.1, in pieces of 1 MiB, and does nothing else. Another
-process is the client. Apache Kafka's CPU divided by that of the thread is the lead of a broker without any overhead.
+process is the client. A broker can't need much less CPU than this thread.
 """
 
 import contextlib
@@ -21,11 +21,11 @@ SLEEPS, SLEEP_S = 5000, 0.001
 
 def receive(connection: socket.socket, size: int, keep: typing.Callable[[memoryview], object]) -> None:
     piece = memoryview(bytearray(PIECE))
+    flags = 0 if isinstance(connection, ssl.SSLSocket) else socket.MSG_WAITALL
     for _ in range(size // PIECE):
         have = 0
         while have < PIECE:
-            count = connection.recv_into(piece[have:], 0, 0 if isinstance(connection, ssl.SSLSocket) else
-                                         socket.MSG_WAITALL)
+            count = connection.recv_into(piece[have:], 0, flags)
             if not count:
                 raise ConnectionResetError
             have += count
@@ -42,7 +42,8 @@ def client(port: int, size: int, authority: str | None, produces: bool) -> None:
             for _ in range(size // PIECE):
                 connection.sendall(piece)
             connection.recv(1)  # closing with unread input would reset the connection
-        else:
+        else:  # like `millrace bench`, save wake-ups; the end of the connection wakes it for the last bytes
+            connection.setsockopt(socket.SOL_SOCKET, socket.SO_RCVLOWAT, PIECE // 2)
             receive(connection, size, len)
 
 
