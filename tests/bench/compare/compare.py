@@ -21,8 +21,9 @@ use most of the CPU in the first minute, and none in a long run. Memory is what 
              known
 
 With --cluster, `millrace process run -b` takes the place of the Millrace broker: it runs the jobs over stored records
-against the same Apache Kafka as Kafka Streams. There is one more job, `words`: a word count through an internal topic.
-Its records are the lines and the words.
+against the same Apache Kafka as Kafka Streams. All its CPU counts, from the start of the process, because its committed
+offsets lag too far to leave out a tenth. There is one more job, `words`: a word count through an internal topic. Its
+records are the lines and the words.
 
 The defaults keep a run short. More records (--records 1000000) give steadier figures, and warm up the JVMs better.
 """
@@ -147,7 +148,8 @@ def compare_job(sides: list[Side], job: str, rounds: int, skip: int) -> None:
         found = []
         for side, row in zip(sides, runs):
             name = f"{job}-{number}-{type(side).__name__}"
-            row.append(run_job(side, job, name, "lines" if job == "words" else "clicks", skip))
+            row.append(run_job(side, job, name, "lines" if job == "words" else "clicks",
+                               0 if isinstance(side, Runner) else skip))
             side.stop(name)
             if number == 0:
                 found.append(results(side, job, name))
