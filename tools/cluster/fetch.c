@@ -87,7 +87,7 @@ void fetch_failed(
     partition->due_ns = clock_after_ms(job_now_ns(), partition->pause_ms + 1);
 }
 
-/* Keep the batches of a response-> Returns 0, or an error of committed_copy. */
+/* Keep the batches of a response. Returns 0, or an error of committed_copy. */
 static int take_batches(struct fetcher *fetcher, struct fetcher_partition *partition,
     struct fetch_response_partition_data *data)
 {

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""How `process run -b` writes its transactions over its own connections, while requests and responses go wrong."""
+"""How `process run -b` writes its transactions, while requests and responses go wrong."""
 
 import functools
 import pathlib
@@ -11,10 +11,12 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 import harness
 import probe
 from cluster_runner import AT_ONCE, DIRECTORY, WAIT_S, Copy, counted, counting, keys, restored
-from two_brokers import TwoBrokers
+from two_brokers import PRODUCE_BY_NAME_MAX, TwoBrokers
 
 LOADING, NO_COORDINATOR, NOT_COORDINATOR, NOT_ENOUGH_REPLICAS = 14, 15, 16, 20
 TOPIC_AUTHORIZATION_FAILED, OUT_OF_ORDER, CONCURRENT, NOT_ATTEMPTED = 29, 45, 51, 55
+CODEC_AT, GZIP = 22, 1
+GZIP_EXTRA_FLAGS_AT, GZIP_SLOWEST = 61 + 8, 2  # RFC 1952, after the header of the batch
 LOST = None  # in place of an error code: the connection closes
 
 
@@ -23,10 +25,11 @@ def pair():
     return TwoBrokers(AT_ONCE)
 
 
-def new_job(partitions=1):
+def new_job(produce_version_max=PRODUCE_BY_NAME_MAX):
     cluster = pair()
     cluster.moved, cluster.on_request, cluster.on_response = set(), lambda *_: None, lambda *_: None
-    return counting(partitions, broker=cluster)
+    cluster.produce_version_max = produce_version_max
+    return counting(1, broker=cluster)
 
 
 def set_errors(part, code):
@@ -111,14 +114,22 @@ def test_a_commit_without_a_response_is_not_repeated_in_the_same_epoch():
         assert copy.log().count("goes back to its last commit: committing: ") == 2, copy.log()
 
 
+def connect(job):
+    return socket.create_connection((job.broker.broker.host, job.broker.broker.port), WAIT_S)
+
+
+def fence(job):
+    request = {"TransactionalId": f"{job.name}-0", "TransactionTimeoutMs": 60000}
+    with connect(job) as connection:
+        harness.wait_until(lambda: not probe.ask(connection, "InitProducerId", 1, request)["ErrorCode"], WAIT_S,
+                           "a new epoch")
+
+
 def test_a_fenced_task_and_a_lost_sequence_go_back_to_the_last_commit():
     job = new_job()
-    broker = job.broker.broker
-    with Copy(job) as copy, socket.create_connection((broker.host, broker.port), WAIT_S) as connection:
+    with Copy(job) as copy:
         count_once_more(job, 1)
-        take_over = {"TransactionalId": f"{job.name}-0", "TransactionTimeoutMs": 60000}
-        harness.wait_until(lambda: not probe.ask(connection, "InitProducerId", 1, take_over)["ErrorCode"], WAIT_S,
-                           "a new epoch")
+        fence(job)
         count_once_more(job, 2)
         copy.wait_for("goes back to its last commit: .*(INVALID_PRODUCER_EPOCH|PRODUCER_FENCED)")
         spoil(job, Produce=[OUT_OF_ORDER])
@@ -162,17 +173,28 @@ def test_a_large_transaction_is_sent_in_batches_that_the_topic_accepts():
         assert "goes back" not in copy.log(), copy.log()
 
 
-def test_librdkafka_writes_to_an_old_broker():
+def test_batches_have_the_codec_and_the_level_of_the_properties():
     job = new_job()
+    job.produce("a", keys(100))
+    with Copy(job, "-X", "compression.type=gzip", "-X", "compression.level=9"), connect(job) as connection:
+        job.results(100)
+        batch = probe.fetch(connection, job.topic("out"), 0, 0)[2]
+    assert (batch[CODEC_AT] & 7, batch[GZIP_EXTRA_FLAGS_AT]) == (GZIP, GZIP_SLOWEST)
 
-    def before_2_4(_, name, answer):
-        for api in answer["ApiKeys"] if name == "ApiVersions" else []:
-            if api["ApiKey"] == probe.apis.by_name["Produce"].key:
-                api["MaxVersion"] = 7
-    job.broker.on_response = before_2_4
+
+def test_librdkafka_writes_to_an_old_broker_and_handles_the_same_failures():
+    job = new_job(produce_version_max=7)
     with Copy(job) as copy:
+        left = spoil(job, Produce=[LOST, NOT_ENOUGH_REPLICAS], EndTxn=[CONCURRENT])
         count_once_more(job, 1)
-        assert "librdkafka writes from now on" in copy.log(), copy.log()
+        harness.wait_until(lambda: not any(left), WAIT_S, "the failures")
+        assert copy.log().count("goes back") == 1 and "librdkafka writes from now on" in copy.log(), copy.log()
+        fence(job)
+        count_once_more(job, 2)
+        assert "fenced" in copy.log().lower(), copy.log()
+        spoil(job, Produce=[TOPIC_AUTHORIZATION_FAILED])
+        job.produce("a", keys(3))
+        assert "TOPIC_AUTHORIZATION_FAILED" in copy.ends(1)
 
 
 if __name__ == "__main__":

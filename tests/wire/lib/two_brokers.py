@@ -16,7 +16,7 @@ import probe
 
 NOT_LEADER = 6
 SECOND_ID = 77
-FETCH_BY_NAME_MAX = 12  # later versions have topic ids
+FETCH_BY_NAME_MAX = PRODUCE_BY_NAME_MAX = 12  # later versions have topic ids
 EDITED = ("ApiVersions", "Metadata", "Fetch", "Produce", "FindCoordinator", "InitProducerId", "AddPartitionsToTxn",
           "AddOffsetsToTxn", "TxnOffsetCommit", "EndTxn")
 Answer = dict[str, typing.Any]
@@ -43,6 +43,7 @@ class TwoBrokers:
         self.broker = harness.Broker({**settings, "advertised.listeners": f"PLAINTEXT://{self.bootstrap}"})
         self.moved: set[tuple[str, int]] = set()
         self.fetch_version_max = FETCH_BY_NAME_MAX
+        self.produce_version_max = PRODUCE_BY_NAME_MAX
         self.on_fetch: typing.Callable[[int, str, Answer], None] = lambda node, topic, partition: None
         self.on_topic: typing.Callable[[Answer], None] = lambda topic: None
         self.on_request: typing.Callable[[int, str], None] = lambda node, name: None
@@ -81,6 +82,8 @@ class TwoBrokers:
         for api in answer["ApiKeys"]:
             if api["ApiKey"] == probe.apis.by_name["Fetch"].key:
                 api["MaxVersion"] = self.fetch_version_max
+            if api["ApiKey"] == probe.apis.by_name["Produce"].key:
+                api["MaxVersion"] = self.produce_version_max
 
     def metadata(self, _: int, answer: Answer) -> None:
         answer["Brokers"].append({**answer["Brokers"][0], "NodeId": SECOND_ID, "Port": self.ports[1]})
