@@ -255,6 +255,41 @@ int batch_builder_copy(struct batch_builder *builder, const struct record_view *
     return 0;
 }
 
+int batch_builder_append_batch(struct batch_builder *builder, const struct batch_view *batch)
+{
+    CHECK(batch_codec(batch) == CODEC_NONE && !batch_is_log_append_time(batch));
+    size_t most = batch->records.len + (size_t)batch->count * RECORD_GROWTH_MAX;
+    int r = (int64_t)builder->last_delta + batch->count >= INT32_MAX
+                ? -E2BIG
+                : batch_builder_reserve(builder, most);
+    if (r || batch->count == 0)
+        return r;
+    const uint8_t *at = batch->records.data, *end = at + batch->records.len;
+    uint8_t *to = builder->records.data + builder->records.len;
+    for (int32_t i = 0; i < batch->count; i++) {
+        int32_t len, offset_delta;
+        int64_t delta;
+        CHECK(varint_read(&at, end, &len) && len > 0 && len <= end - at);
+        const uint8_t *next = at + len;
+        at++; /* attributes */
+        CHECK(varlong_read(&at, next, &delta) && varint_read(&at, next, &offset_delta));
+        int64_t timestamp = (int64_t)((uint64_t)batch->base_timestamp + (uint64_t)delta);
+        if (builder->base_timestamp == BATCH_TIMESTAMP_OF_FIRST)
+            builder->base_timestamp = timestamp;
+        delta = (int64_t)((uint64_t)timestamp - (uint64_t)builder->base_timestamp);
+        offset_delta = builder->last_delta + 1;
+        size_t rest = (size_t)(next - at);
+        to = varint_write(to, (int64_t)(1 + varint_size(delta) + varint_size(offset_delta) + rest));
+        *to++ = 0;
+        to = varint_write(varint_write(to, delta), offset_delta);
+        to = (uint8_t *)memcpy(to, at, rest) + rest;
+        at = next;
+        batch_builder_count_record(builder, offset_delta, timestamp);
+    }
+    builder->records.len = (size_t)(to - builder->records.data);
+    return 0;
+}
+
 static void batch_builder_write_header(
     const struct batch_builder *builder, uint8_t *batch, size_t size)
 {

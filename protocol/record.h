@@ -130,6 +130,13 @@ int batch_builder_append_at(struct batch_builder *builder, int32_t offset_delta,
  * record's batch, because the record contains its offset and timestamp relative to the base of that
  * batch. Returns the errors of batch_builder_append_at. */
 int batch_builder_copy(struct batch_builder *builder, const struct record_view *record) MUST_CHECK;
+/* Append all records of a batch at the next offsets. This is faster than batch_builder_append,
+ * because only the first fields of each record are read. The batch must be valid, not compressed,
+ * and have CreateTime. Each record grows by at most RECORD_GROWTH_MAX bytes. Returns the errors of
+ * batch_builder_append. */
+int batch_builder_append_batch(
+    struct batch_builder *builder, const struct batch_view *batch) MUST_CHECK;
+enum { RECORD_GROWTH_MAX = 9 + 4 + 1 }; /* timestamp delta, offset delta, length */
 /* Append the finished batch to `out`. The builder is unchanged. Returns 0, -ENOMEM, -E2BIG or
  * -ENOTSUP; after an error `out` has its old length. A batch without records is not compressed, and
  * its base timestamp is -1 unless BATCH_ATTRIBUTE_DELETE_HORIZON is set. `compressor` may be NULL

@@ -30,6 +30,9 @@ void outbox_done(struct outbox *outbox);
 /* Append a record. Returns the number of bytes that it takes before compression. */
 size_t outbox_add(
     struct outbox *outbox, struct outbox_format *format, const struct record_view *record);
+/* The same for all records of a batch that a task has built. */
+size_t outbox_add_batch(
+    struct outbox *outbox, struct outbox_format *format, const struct batch_view *batch);
 /* Close the last batch, so that it can be sent. */
 void outbox_seal(struct outbox *outbox, struct outbox_format *format);
 

@@ -88,16 +88,37 @@ static int flush(struct own_producer *producer)
     return r;
 }
 
+/* Return the outbox of a partition, whose offsets then go to `changelog`. */
+static struct outbox *outbox_of(struct own_producer *producer, size_t target, int32_t index,
+    struct attempt_changelog *changelog)
+{
+    size_t at = producer->first_partitions[target] + (size_t)index;
+    CHECK(index >= 0 && at < producer->first_partitions[target + 1]);
+    producer->partitions[at].changelog = changelog;
+    return &producer->partitions[at].outbox;
+}
+
+/* Count bytes that were added to an outbox, and send all records if they are many. */
+static int count_waiting(struct own_producer *producer, size_t bytes)
+{
+    producer->waiting_bytes += bytes;
+    return producer->waiting_bytes < WAITING_BYTES_MAX ? 0 : flush(producer);
+}
+
 static int own_send(struct attempt *attempt, size_t target, int32_t index,
     const struct record_view *record, struct attempt_changelog *changelog)
 {
     struct own_producer *producer = attempt->own_producer;
-    size_t at = producer->first_partitions[target] + (size_t)index;
-    CHECK(index >= 0 && at < producer->first_partitions[target + 1]);
-    producer->partitions[at].changelog = changelog;
-    producer->waiting_bytes +=
-        outbox_add(&producer->partitions[at].outbox, &producer->format, record);
-    return producer->waiting_bytes < WAITING_BYTES_MAX ? 0 : flush(producer);
+    struct outbox *outbox = outbox_of(producer, target, index, changelog);
+    return count_waiting(producer, outbox_add(outbox, &producer->format, record));
+}
+
+static int own_send_batch(struct attempt *attempt, size_t target, int32_t index,
+    const struct batch_view *batch, struct attempt_changelog *changelog)
+{
+    struct own_producer *producer = attempt->own_producer;
+    struct outbox *outbox = outbox_of(producer, target, index, changelog);
+    return count_waiting(producer, outbox_add_batch(outbox, &producer->format, batch));
 }
 
 static int own_commit(struct attempt *attempt, rd_kafka_topic_partition_list_t *offsets)
@@ -112,5 +133,6 @@ const struct producer_table own_producer_table = {
     .connect = own_connect,
     .disconnect = own_disconnect,
     .send = own_send,
+    .send_batch = own_send_batch,
     .commit = own_commit,
 };

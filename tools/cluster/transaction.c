@@ -25,6 +25,20 @@ int transaction_begin(struct attempt *attempt)
     return r;
 }
 
+static int send_records(struct attempt *attempt, size_t target, int32_t partition,
+    const struct batch_view *batch, struct attempt_changelog *changelog)
+{
+    const struct producer_table *table = attempt->producer_table;
+    struct record_reader reader;
+    int r = 0;
+    if (table->send_batch)
+        return table->send_batch(attempt, target, partition, batch, changelog);
+    record_reader_init(&reader, batch, batch->records);
+    for (struct record_view record; r == 0 && record_next(&reader, &record);)
+        r = table->send(attempt, target, partition, &record, changelog);
+    return r;
+}
+
 static int send_batch(struct attempt *attempt, const struct sealed_batch *sealed)
 {
     const struct task *task = attempt->own.task;
@@ -32,13 +46,9 @@ static int send_batch(struct attempt *attempt, const struct sealed_batch *sealed
     size_t store = sealed->target - task->settings->output_count; /* of an output: very large */
     bool is_changelog = store < task->settings->store_count;
     struct batch_view batch;
-    struct record_reader reader;
-    int r = 0;
-    CHECK(batch_next(&(struct bytes){ bytes.data, bytes.len }, &batch) == BATCH_OK);
-    record_reader_init(&reader, &batch, batch.records);
-    for (struct record_view record; r == 0 && record_next(&reader, &record);)
-        r = attempt->producer_table->send(attempt, sealed->target, sealed->partition, &record,
-            is_changelog ? &attempt->changelogs[store] : NULL);
+    CHECK(batch_parse(bytes, &batch) == BATCH_OK);
+    int r = send_records(attempt, sealed->target, sealed->partition, &batch,
+        is_changelog ? &attempt->changelogs[store] : NULL);
     if (is_changelog)
         changelogs_add(attempt, store, bytes, sealed->count);
     return r;

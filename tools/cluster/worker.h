@@ -178,6 +178,9 @@ struct producer_table {
     /* Queue a record for a target (see job_target_name). `changelog` may be NULL. */
     int (*send)(struct attempt *attempt, size_t target, int32_t partition,
         const struct record_view *record, struct attempt_changelog *changelog);
+    /* The same for all records of a batch that the task has built; may be NULL. */
+    int (*send_batch)(struct attempt *attempt, size_t target, int32_t partition,
+        const struct batch_view *batch, struct attempt_changelog *changelog);
     /* Commit the records, and offsets of the group. The request names no generation of the group,
      * so a rebalance does not abort the transaction. */
     int (*commit)(struct attempt *attempt, rd_kafka_topic_partition_list_t *offsets);

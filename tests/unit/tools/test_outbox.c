@@ -59,3 +59,44 @@ TEST(outbox, a_batch_is_compressed_only_if_it_gets_smaller)
         compressor_done(&format.compressor);
     }
 }
+
+/* Add a batch of records with various times to one outbox, and its single records to another. */
+static void add_both_ways(struct outbox outboxes[2], struct outbox_format *format, int count)
+{
+    const int64_t times[] = { 1000, -1, INT64_MAX, 0, 1700000000000, 999, INT64_MIN + 1 };
+    const struct batch_options options = batch_options_plain(CODEC_NONE);
+    uint8_t value[VALUE_SIZE] = { 1 };
+    struct batch_builder builder = { 0 };
+    struct out encoded = { 0 };
+    struct batch_view batch;
+    size_t bytes = 0;
+    batch_builder_begin(&builder, &options);
+    for (int i = 0; i < count; i++) {
+        const struct record_view record = { .timestamp =
+                                                times[(size_t)(count + i / 2) % ARRAY_COUNT(times)],
+            .value = bytes_of(value, (size_t)(50 + (count + i) % 12)) };
+        cr_assert_eq(batch_builder_append(&builder, &record), 0);
+        bytes += outbox_add(&outboxes[0], format, &record);
+    }
+    cr_assert_eq(batch_builder_finish(&builder, NULL, &encoded), 0);
+    cr_assert_eq(batch_parse(bytes_of(encoded.data, encoded.len), &batch), BATCH_OK);
+    cr_assert_eq(outbox_add_batch(&outboxes[1], format, &batch), bytes);
+    batch_builder_done(&builder);
+    out_done(&encoded);
+}
+
+TEST(outbox, whole_batches_give_the_same_bytes_as_their_records)
+{
+    for (size_t size_max = 200; size_max < 100000; size_max *= 3) {
+        struct outbox_format format = { 0 };
+        struct outbox outboxes[2] = { { .size_max = size_max }, { .size_max = size_max } };
+        for (int count = 1; count < 40; count++)
+            add_both_ways(outboxes, &format, count);
+        outbox_seal(&outboxes[0], &format);
+        outbox_seal(&outboxes[1], &format);
+        cr_assert(bytes_equal(bytes_of(outboxes[0].sealed.data, outboxes[0].sealed.len),
+            bytes_of(outboxes[1].sealed.data, outboxes[1].sealed.len)));
+        outbox_done(&outboxes[0]);
+        outbox_done(&outboxes[1]);
+    }
+}
