@@ -7,7 +7,7 @@
  * first. It skips segments that a job uses. A file with unsynced data stays open, because only then
  * a later sync reports that the kernel failed to write some of this data.
  *
- * A consumer of many partitions reads their files in a cycle. If they are more than the cache holds,
+ * A consumer of many partitions reads their files in a cycle. If the cache can't hold them all,
  * closing the least recently used file would always close the next one to be read. So a full cache
  * keeps only one in FILE_CACHE_ADMITS of the files that readers open.
  */

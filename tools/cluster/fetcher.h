@@ -3,9 +3,9 @@
  * of a task. librdkafka only finds the leaders: its work for each message would cost more than
  * most processors.
  *
- * A partition holds the batches of one response, and is fetched again when its owner has taken them.
- * Failures that can pass are retried here: the partition loses its leader, and looks for it again
- * after a pause.
+ * A partition holds the batches of one response, and is fetched again when its owner has taken
+ * them. Failures that can pass are retried here: the partition loses its leader, and looks for it
+ * again after a pause.
  */
 #ifndef CLUSTER_FETCHER_H
 #define CLUSTER_FETCHER_H
