@@ -4,8 +4,8 @@
  *   rdkafka_load produce BOOTSTRAP TOPIC PARTITIONS COUNT SIZE CODEC ACKS plain|idempotent
  *   rdkafka_load consume BOOTSTRAP TOPIC PARTITIONS COUNT
  *
- * A record's value starts with its number and continues with bytes derived from it, half of them
- * noise, so that codecs compress a part of it. Both commands print one line:
+ * A record's value starts with its number. The rest of its first half is one repeated byte, so that
+ * every codec shortens even a small batch. Its second half is noise. Both commands print one line:
  *
  *   COUNT records, sum SUM
  *
@@ -59,7 +59,7 @@ static void value_fill(char *value, size_t size, uint64_t number)
         noise ^= noise << 13;
         noise ^= noise >> 7;
         noise ^= noise << 17;
-        value[i] = i % 2 ? (char)noise : 'x';
+        value[i] = i < size / 2 ? 'x' : (char)noise;
     }
 }
 
