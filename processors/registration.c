@@ -95,7 +95,7 @@ int registration_read(
     if (processor->declared_name)
         processor->instance =
             version < 3 ? mem_strdup(processor->name) : registration_get_text(&left);
-    if (!processor->instance ||
+    if (!processor->declared_name || !processor->instance ||
         !registration_get_settings(&left, &processor->config, &processor->config_count)) {
         processor_free(processor);
         return -EBADMSG;

@@ -244,7 +244,7 @@ static int16_t create_check(const struct request *request, const struct delegati
     const struct create_delegation_token_request *body = request->body;
     if (!requests_are_allowed(request))
         return KAFKA_ERROR_DELEGATION_TOKEN_REQUEST_NOT_ALLOWED;
-    if (body->owner_principal_name.len && !body->owner_principal_type.data)
+    if (!token->owner.type.data)
         return KAFKA_ERROR_INVALID_PRINCIPAL_TYPE;
     if (!token_principal_equals(token->owner, token->requester) &&
         !may_on_user(request, OPERATION_CREATE_TOKENS, token->owner, request_may))

@@ -120,7 +120,7 @@ static int jks_read_key(
         X509_ALGOR_get0(&object, NULL, NULL, algorithm);
         (void)OBJ_obj2txt(name, sizeof(name), object, 1);
     }
-    if (strcmp(name, protector) == 0)
+    if (info && strcmp(name, protector) == 0)
         key = jks_decrypt(
             bytes_of(ASN1_STRING_get0_data(sealed), (size_t)ASN1_STRING_length(sealed)), password);
     X509_SIG_free(info);

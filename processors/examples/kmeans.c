@@ -52,7 +52,7 @@ static int batch(mr_task *t, mr_batch *b) MR_CB
 
 static int end(mr_task *t) MR_CB
 {
-    struct centre c[CLUSTERS];
+    struct centre c[CLUSTERS] = { 0 };
     if (!mr_load(mr_get(t, 0, mr_bytes("model", 5)), c, sizeof(c)))
         return MR_OK;
     for (int i = 0; i < CLUSTERS; i++) {

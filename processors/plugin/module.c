@@ -181,7 +181,7 @@ static int module_check_window_store(
     struct check_context *check, const mr_processor *processor, const mr_store_decl *store)
 {
     bool accumulates = store->kind == MR_STORE_WINDOW;
-    if (store->window >= list_count(processor->windows))
+    if (!processor->windows || store->window >= list_count(processor->windows))
         return module_refuse(check, "window %u is not declared", store->window);
     if (!processor->window)
         return module_refuse(check, "a window store needs the callback `window`, which is missing");

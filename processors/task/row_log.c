@@ -65,7 +65,7 @@ static void write_row(
     }
     if (row->key.len)
         memcpy(at, row->key.data, row->key.len);
-    if (row->value.len)
+    if (row->value.data)
         memcpy(at + row->key.len, row->value.data, row->value.len);
 }
 
@@ -166,12 +166,10 @@ row_ref row_log_add(
         .flags = (row->value.data ? 0 : ROW_NULL) | (row->home == HOME_ROW_KEY ? 0 : ROW_HOME) |
                  (number ? ROW_NUMBER : 0) };
     size_t size = row_size(&head);
-    struct row_segment *segment = log->last ? &log->segments[log->last] : NULL;
-    if (!segment || segment->used + size > segment->size) {
-        if (!add_segment(log, size))
-            return ROW_NONE;
-        segment = &log->segments[log->last];
-    }
+    bool fits = log->last && log->segments[log->last].used + size <= log->segments[log->last].size;
+    if (!fits && !add_segment(log, size))
+        return ROW_NONE;
+    struct row_segment *segment = &log->segments[log->last];
     if (!segment->used) {
         segment->offset = offset;
         segment->begin = log->written;

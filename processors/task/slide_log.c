@@ -219,9 +219,8 @@ static size_t rewrite_key(
         const struct slide_point *point = &series->points[i];
         size_t at = find_part(slides, point->time);
         /* There is no part for points that are not needed any more. */
-        const struct slide_part *part = at > 0 ? &slides->parts[at - 1] : NULL;
-        int64_t end = part ? part->begin + slides->part_ms : 0;
-        if (point->time < end && part->log_offset < slides->rewrite.older_than) {
+        int64_t end = at > 0 ? slides->parts[at - 1].begin + slides->part_ms : INT64_MIN;
+        if (point->time < end && slides->parts[at - 1].log_offset < slides->rewrite.older_than) {
             if (!point->dirty) { /* otherwise it is written anyway */
                 write_point(writer, key, point);
                 bytes += slides_record_size(key, point);

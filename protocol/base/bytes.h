@@ -118,6 +118,7 @@ static inline uint8_t *out_add(struct out *to, size_t size)
 
 static inline void out_bytes(struct out *to, const void *data, size_t len)
 {
+    CHECK(data || !len);
     if (len)
         memcpy(out_add(to, len), data, len);
 }

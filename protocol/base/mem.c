@@ -113,8 +113,9 @@ void mem_keep(void *pointer)
 
 void mem_free_heap(struct scope_heap *heap)
 {
-    for (struct list *node; (node = list_pop(&heap->blocks));)
+    list_foreach_safe (node, following, &heap->blocks)
         free(list_entry(node, struct block, link));
+    list_init(&heap->blocks);
 }
 
 /* ---- allocation ------------------------------------------------------------------------------ */

@@ -345,7 +345,7 @@ static int read_numbers(
 /* Copy the name of the topic. Anything but a string is ignored. */
 static int read_topic(struct reading *reading, struct bytes json, struct record *record)
 {
-    struct bytes topic;
+    struct bytes topic = { 0 };
 
     if (!is_string(json))
         return 0;

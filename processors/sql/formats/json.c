@@ -318,6 +318,7 @@ size_t json_escape(uint8_t c, uint8_t to[JSON_ESCAPE_SIZE_MAX])
 
 void json_write_string(struct out *out, struct bytes text)
 {
+    CHECK(text.data || !text.len);
     *out_add(out, 1) = '"';
     while (text.len) {
         size_t plain = json_plain_len(text);

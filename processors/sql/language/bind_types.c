@@ -168,11 +168,18 @@ struct sql_type bind_array_of(struct sql_binder *binder, struct sql_type element
     return (struct sql_type){ .kind = SQL_ARRAY, .nested = nested };
 }
 
+/* Return the fields of the first argument, which the signature requires to be a nested value. */
+static const struct sql_nested *nested_argument(const struct sql_expr *expr)
+{
+    CHECK(expr->args[0]->type.nested);
+    return expr->args[0]->type.nested;
+}
+
 /* Return the type of a field of a STRUCT. */
 static struct sql_type field_type(struct sql_binder *binder, const struct sql_expr *expr)
 {
     struct bytes name = value_bytes(expr->args[1]->constant);
-    const struct sql_nested *nested = expr->args[0]->type.nested;
+    const struct sql_nested *nested = nested_argument(expr);
     for (size_t i = 0; i < nested->count && expr->args[1]->kind == EXPR_LITERAL; i++) {
         if (!word_same(nested->fields[i].name, name))
             continue;
@@ -192,7 +199,7 @@ static struct sql_type result_type(
     char letter = strchr(signature, '>')[1];
     switch (letter) {
     case '1': return expr->args[0]->type;
-    case 'e': return expr->args[0]->type.nested->fields[0].type;
+    case 'e': return nested_argument(expr)->fields[0].type;
     case 'f': return field_type(binder, expr);
     case 'V': return bind_array_of(binder, sql_type_of(SQL_VARCHAR));
     case '*':

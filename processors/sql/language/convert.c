@@ -447,7 +447,8 @@ struct sql_value sql_convert(
     struct out text = { 0 };
     sql_text_write(&text, value, from);
     char *copy = sql_scratch_alloc(&frame->scratch, text.len + 1);
-    memcpy(copy, text.data, text.len);
+    if (text.len)
+        memcpy(copy, text.data, text.len);
     value = value_text(copy, text.len);
     out_done(&text);
     return value;

@@ -144,7 +144,7 @@ static int report_group(
 {
     const struct live_query *query = task->query;
     int64_t ts = live_result_time(task, window);
-    bool has_key, shows;
+    bool has_key, shows = false;
     int verdict = live_group_shows(task, window, row, &shows);
     if (verdict != MR_OK || (!shows && !query->keeps_shown && !(window->flags & MR_WIN_GONE)))
         return verdict;

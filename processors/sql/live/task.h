@@ -222,7 +222,7 @@ static inline void live_row_end(struct out *key, const struct out *prefix)
     while (prefix->data[len - 1] == UINT8_MAX) /* the first byte is an enum live_row */
         len--;
     key->len = 0;
-    out_bytes(key, prefix->data, len);
+    memcpy(out_add(key, len), prefix->data, len);
     key->data[len - 1]++;
 }
 /* Scan the rows from one key up to another. */

@@ -106,7 +106,8 @@ int live_top_merge(mr_acc *to, mr_buf other)
         return MR_OK;
     }
     merge(bytes_of(to->p, to->n), bytes_of(other.p, other.n), query->plan.top.limit, &merged);
-    memcpy(to->p, merged.data, merged.len);
+    if (merged.len)
+        memcpy(to->p, merged.data, merged.len);
     to->n = merged.len;
     out_done(&merged);
     return to->n ? MR_OK : MR_FATAL;

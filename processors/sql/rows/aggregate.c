@@ -268,6 +268,7 @@ size_t sql_accumulators_merge(
         merge_lists(&aggregates->items[i], next_list(&a), next_list(&b), &merged);
         le_put32(merged.data + at, (uint32_t)(merged.len - at - 4));
     }
+    CHECK(merged.data); /* has_lists */
     pad(&merged, 0);
     memcpy((char *)to + size, merged.data, merged.len);
     len = size + merged.len;
