@@ -1,7 +1,9 @@
 /*
  * See socket_tls.h.
  *
- * Input after the handshake: clients write many small TLS records, librdkafka one for each message.
+ * Until the client is authenticated, OpenSSL reads whole records from the socket (tls_records.h).
+ *
+ * Input after that: clients write many small TLS records, librdkafka one for each message.
  * OpenSSL would read each one with two system calls, or move the rest of its buffer for each one
  * (SSL_set_read_ahead). So recv fills listeners->tls_input with many records, from which OpenSSL
  * takes them (`input`). What is left when the connection pauses is copied to `kept`.
@@ -13,7 +15,7 @@
  *
  * Output: each SSL_write sends one record. TCP_CORK lets the kernel put several into one packet.
  *
- * An unfinished handshake takes up to 68 KiB. So at most UNFINISHED_MAX clients have begun one, and
+ * An unfinished handshake takes up to 64 KiB. So at most UNFINISHED_MAX clients have begun one, and
  * the others wait in listeners->handshakes. A handshake that takes longer than a second is ended if
  * others wait for its place.
  */
@@ -26,8 +28,10 @@
 #include <unistd.h>
 
 #include "broker/request/client_log.h"
+#include "broker/request/connection_state.h"
 #include "broker/request/login.h"
 #include "broker/security/tls_context.h"
+#include "broker/security/tls_records.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/scope.h"
 
@@ -35,15 +39,8 @@ enum {
     READ_BUDGET = 256 * 1024,       /* bytes read per event; then it is the next socket's turn */
     WRITE_BUDGET = 4 * 1024 * 1024, /* bytes sent per turn */
     INPUT_SIZE = 32 * 1024,         /* bytes received by one call of recv */
-    LOGIN_INPUT_SIZE = 2 * 1024,    /* the same before the login: `kept` may have as many */
     RECORD = 16 * 1024,             /* the most bytes of one TLS record */
     IOV_COUNT = 64,
-    /* The headers of the first record and of the message in it. */
-    RECORD_HEADER = 5,
-    HELLO_HEADER = RECORD_HEADER + 4,
-    HELLO_MAX = 16 * 1024, /* bytes of the first message; Java's has 500 */
-    HANDSHAKE_RECORD = 0x16,
-    CLIENT_HELLO = 1,
     UNFINISHED_MAX = 256,
 };
 static const int64_t patience_ns = INT64_C(1000) * CLOCK_NS_PER_MS;
@@ -67,7 +64,7 @@ struct socket_tls {
 
     bool partial;  /* OpenSSL may have a part of a record */
     bool drained;  /* the last recv has returned all that the client has sent */
-    BIO *input;    /* owned by `session`; reads from `from` */
+    BIO *input;    /* owned by `session`; reads from `from`; NULL until the login */
     BUF_MEM from;  /* received bytes, in listeners->tls_input or in `kept` */
     uint8_t *kept; /* may be NULL */
 
@@ -155,7 +152,7 @@ static void end_slow_handshakes(struct listeners *listeners)
 static void handshake_begin(struct socket_tls *tls)
 {
     tls->session = tls_session_create(tls->context);
-    CHECK(SSL_set_fd(tls->session, tls->fd) == 1);
+    tls_records_set_socket(tls->session, tls->fd);
     tls->began_ns = clock_monotonic_ns(tls->owner->platform->clock);
     list_append(&tls->owner->unfinished, &tls->unfinished_link);
     tls->owner->unfinished_count++;
@@ -220,14 +217,14 @@ static void set_input(struct socket_tls *tls, uint8_t *data, size_t len)
     CHECK(BIO_set_mem_buf(tls->input, &tls->from, BIO_NOCLOSE) == 1);
 }
 
-/* Replace the socket, from which the handshake has read, by `input`. OpenSSL still returns what it
+/* Replace the socket, from which OpenSSL has read so far, by `input`. OpenSSL still returns what it
  * has read from the socket. */
 static void open_input(struct socket_tls *tls)
 {
     tls->input = BIO_new(BIO_s_mem());
     CHECK(tls->input);
     SSL_set0_rbio(tls->session, tls->input);
-    SSL_set_read_ahead(tls->session, 0);
+    (void)SSL_set_mode(tls->session, SSL_MODE_AUTO_RETRY);
     set_input(tls, NULL, 0);
     if (!tls->owner->tls_input)
         tls->owner->tls_input = mem_alloc(INPUT_SIZE);
@@ -243,10 +240,10 @@ static int handshake_finish(struct socket *socket)
     /* The principal of a SASL listener is that of the login. */
     if (tls->principal && !socket->listener->config->sasl)
         connection_set_principal(socket->connection, tls->principal);
-    open_input(tls);
+    /* Endless messages about the keys must not hold the event loop in SSL_read. */
+    (void)SSL_clear_mode(tls->session, SSL_MODE_AUTO_RETRY);
     tls->stage = STAGE_OPEN;
     tls->needs_write = false;
-    tls->buffered = true; /* the first request can have come with the last message */
     return 0;
 }
 
@@ -279,19 +276,18 @@ static void handshake_done(struct work_job *job)
 /* Check the first bytes of the client before OpenSSL gets memory for its message. */
 static int check_hello(struct socket *socket)
 {
-    uint8_t first[HELLO_HEADER] = { 0 };
+    uint8_t first[TLS_HELLO_START] = { 0 };
     ssize_t len = recv(socket->fd, first, sizeof(first), MSG_PEEK | MSG_DONTWAIT);
     if (len < 0)
         return errno == EAGAIN || errno == EINTR ? -EAGAIN : -errno;
     if (len == 0)
         return -ECONNRESET;
-    if (first[0] != HANDSHAKE_RECORD || (len > 1 && first[1] != 3))
+    if (first[0] != SSL3_RT_HANDSHAKE || (len > 1 && first[1] != 3))
         return tls_fail(
             socket, socket->listener->config->sasl
                         ? "the client sent no TLS; set its security.protocol to SASL_SSL"
                         : "the client sent no TLS; set its security.protocol to SSL");
-    uint32_t size = len == sizeof(first) ? be_get32(first + RECORD_HEADER) & 0xffffff : HELLO_MAX;
-    if (size >= HELLO_MAX || first[RECORD_HEADER] != CLIENT_HELLO)
+    if (!tls_hello_is_acceptable(bytes_of(first, (size_t)len)))
         return tls_fail(socket, "the first message of the client is damaged or too long");
     socket->tls->stage = STAGE_HANDSHAKE;
     return 0;
@@ -347,9 +343,8 @@ static int receive_input(struct socket *socket)
 {
     struct socket_tls *tls = socket->tls;
     uint8_t *to = tls->owner->tls_input;
-    ssize_t room = login_is_pending(socket->connection) ? LOGIN_INPUT_SIZE : INPUT_SIZE;
-    ssize_t len = recv(socket->fd, to, (size_t)room, MSG_DONTWAIT);
-    tls->drained = len < room;
+    ssize_t len = recv(socket->fd, to, INPUT_SIZE, MSG_DONTWAIT);
+    tls->drained = len < INPUT_SIZE;
     if (len < 0)
         return errno == EAGAIN || errno == EINTR ? 0 : -errno;
     if (len == 0)
@@ -364,7 +359,7 @@ static int receive_input(struct socket *socket)
 static void keep_input(struct socket_tls *tls)
 {
     char *data;
-    long len = BIO_get_mem_data(tls->input, &data);
+    long len = tls->input ? BIO_get_mem_data(tls->input, &data) : 0;
     uint8_t *kept = tls->kept;
     if (len > 0 && kept && tls->from.data == (char *)kept)
         return;
@@ -377,6 +372,26 @@ static void keep_input(struct socket_tls *tls)
     mem_free(kept);
 }
 
+/* Read from one record in the socket. Returns as read_records. */
+static int read_before_login(struct socket *socket, uint8_t *to, size_t room, size_t *ret_len)
+{
+    struct socket_tls *tls = socket->tls;
+    int done = SSL_read_ex(tls->session, to, room, ret_len);
+    if (done != 1 && SSL_in_init(tls->session) && SSL_want_read(tls->session))
+        return tls_fail(socket, "an unfinished message about the keys"); /* it takes 25 KiB */
+    tls->partial = true;
+    tls->buffered = done == 1 ? SSL_pending(tls->session) > 0 : SSL_want_write(tls->session);
+    return done == 1 ? 0 : tls_status(socket, done);
+}
+
+/* Drop the rest of a record after a failed login, so that OpenSSL frees it before the delay. */
+static void drop_input(struct socket_tls *tls)
+{
+    uint8_t rest[RECORD];
+    if (SSL_pending(tls->session) > 0)
+        tls->buffered = SSL_read(tls->session, rest, sizeof(rest)) <= 0;
+}
+
 /* Read until `room` bytes are there or the client has sent no more. Returns 0, or -errno if the
  * connection must be closed after these bytes were handled. */
 static int read_records(struct socket *socket, uint8_t *to, size_t room, size_t *ret_len)
@@ -385,6 +400,10 @@ static int read_records(struct socket *socket, uint8_t *to, size_t room, size_t 
     int status = 0;
     *ret_len = 0;
     ERR_clear_error();
+    if (!tls->input && login_is_pending(socket->connection))
+        return read_before_login(socket, to, room, ret_len);
+    if (!tls->input)
+        open_input(tls);
     while (!status && *ret_len < room) {
         size_t len;
         if (!tls->buffered && !tls->drained)
@@ -426,6 +445,8 @@ int socket_tls_receive(struct socket *socket)
         status = failed ? failed : status;
         total += len;
     } while (!status && len > 0 && total < READ_BUDGET);
+    if (!status && !tls->input && socket->connection->login.failed)
+        drop_input(tls);
     keep_input(tls);
     free_buffers(tls);
     return status;

@@ -13,10 +13,12 @@
 #include "protocol/base/scope.h"
 
 /* These limits keep a handshake below TLS_HANDSHAKE_MEMORY_MAX. OpenSSL has a buffer of 21 KiB for
- * a message, one of 17 KiB for a received record, and one for the records that it sends. */
+ * a message, and one for the records that it sends. With TLS 1.2 it also keeps all messages until
+ * the client has proved that it has the key of its certificate. */
 enum {
     CLIENT_CERTIFICATES_MAX = 16 * 1024, /* bytes that a client may send */
-    HANDSHAKE_FRAGMENT = 2 * 1024,       /* bytes of a record that is sent during the handshake */
+    TLS12_MESSAGES_MAX = 8 * 1024, /* bytes of the ClientHello and the certificates together */
+    HANDSHAKE_FRAGMENT = 2 * 1024, /* bytes of a record that is sent during the handshake */
 };
 
 struct tls_context {
@@ -258,6 +260,15 @@ static void end_ssl_context(void *ssl)
     SSL_CTX_free(ssl);
 }
 
+/* Limit the certificates of a client with TLS 1.2. OpenSSL calls this after the ClientHello. */
+static int limit_certificates(SSL *session, void *unused)
+{
+    long left = TLS12_MESSAGES_MAX - (long)BIO_number_read(SSL_get_rbio(session));
+    if (SSL_version(session) == TLS1_2_VERSION)
+        (void)SSL_set_max_cert_list(session, left > 0 ? left : 0);
+    return 1;
+}
+
 static SSL_CTX *create_ssl_context(void)
 {
     SSL_CTX *ssl = SSL_CTX_new(TLS_server_method());
@@ -274,8 +285,8 @@ static SSL_CTX *create_ssl_context(void)
     (void)SSL_CTX_set_session_cache_mode(ssl, SSL_SESS_CACHE_OFF);
     (void)SSL_CTX_set_mode(ssl, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_ENABLE_PARTIAL_WRITE |
                                     SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
-    SSL_CTX_set_read_ahead(ssl, 1);
     (void)SSL_CTX_set_max_cert_list(ssl, CLIENT_CERTIFICATES_MAX);
+    SSL_CTX_set_cert_cb(ssl, limit_certificates, NULL);
     return ssl;
 }
 

@@ -50,13 +50,11 @@ bool tls_context_expired(const struct tls_context *context);
 /* Return whether clients must have a certificate. */
 bool tls_context_requires_certificate(const struct tls_context *context);
 
-/* The most memory of OpenSSL for one connection, in bytes. */
+/* The most memory of OpenSSL, in bytes, for a connection that waits for whole records
+ * (tls_records.h). */
 enum {
-    TLS_HANDSHAKE_MEMORY_MAX = 68 * 1024, /* until the handshake is finished */
-    /* The same, in addition: with TLS 1.2, from the moment that the client has sent a certificate
-     * that is trusted until it proves that it has the key. */
-    TLS_PROOF_MEMORY_MAX = 16 * 1024,
-    TLS_OPEN_MEMORY_MAX = 38 * 1024, /* while a part of a record has arrived; otherwise half */
+    TLS_HANDSHAKE_MEMORY_MAX = 61 * 1024, /* until the handshake is finished */
+    TLS_OPEN_MEMORY_MAX = 26 * 1024,
 };
 
 /* Create the state of one connection. Free it with tls_session_free. */

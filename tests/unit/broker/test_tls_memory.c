@@ -6,11 +6,15 @@
  * that the server holds while it waits for the next one: buffers, keys and certificates of OpenSSL
  * included (heap_test.h).
  */
+#include <fcntl.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <openssl/err.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "broker/security/tls_context.h"
+#include "broker/security/tls_records.h"
 #include "protocol/base/mem.h"
 #include "tests/test.h"
 #include "tests/unit/broker/certificate_test.h"
@@ -19,7 +23,8 @@
 enum {
     PART = 50, /* bytes that arrive at a time */
     RECORD = 16 * 1024,
-    MANY = 55, /* certificates of 280 bytes: nearly all that a client may send */
+    MANY = 52,         /* certificates of 280 bytes: nearly all that a client may send */
+    PLAIN_HELLO = 420, /* bytes of a ClientHello without padding, or more */
 };
 
 /* The certificate of the broker, and that of the client, which the broker trusts. */
@@ -28,6 +33,8 @@ struct files {
     EVP_PKEY *key;           /* of the client */
     X509 *certificate;
     const char *groups; /* that the client offers for the key exchange; NULL: those of the system */
+    const char *server_groups; /* that the server accepts; NULL: those of the system */
+    size_t padding;            /* bytes that the client adds to its first message */
 };
 
 /* Make a certificate that is its own authority, and allows everything. */
@@ -100,7 +107,42 @@ static void on_server(struct link *link, int (*run)(SSL *session))
     int done = run(link->server);
     link->refused = done <= 0 && SSL_get_error(link->server, done) != SSL_ERROR_WANT_READ;
     link->held += heap_used() - before;
-    link->most = link->held > link->most ? link->held : link->most;
+    if (!link->refused && link->held > link->most) /* the broker closes a refused connection */
+        link->most = link->held;
+}
+
+/* Connect two sockets by TCP: poll ignores the low-water mark of a Unix socket. */
+static void connect_pair(int fds[2])
+{
+    struct sockaddr_in address = { .sin_family = AF_INET, .sin_addr = { htonl(INADDR_LOOPBACK) } };
+    socklen_t len = sizeof(address);
+    int listener = socket(AF_INET, SOCK_STREAM, 0), on = 1;
+    cr_assert_eq(bind(listener, (struct sockaddr *)&address, len), 0);
+    cr_assert_eq(getsockname(listener, (struct sockaddr *)&address, &len), 0);
+    cr_assert_eq(listen(listener, 1), 0);
+    fds[1] = socket(AF_INET, SOCK_STREAM, 0);
+    cr_assert_eq(connect(fds[1], (struct sockaddr *)&address, len), 0);
+    fds[0] = accept(listener, NULL, NULL);
+    for (int i = 0; i < 2; i++) {
+        cr_assert_eq(setsockopt(fds[i], IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on)), 0);
+        cr_assert_eq(fcntl(fds[i], F_SETFL, O_NONBLOCK), 0);
+    }
+    (void)close(listener);
+}
+
+/* Enlarge the client's first message by names of protocols, of which the server makes a copy. */
+static void pad_hello(SSL *client, size_t len)
+{
+    static uint8_t names[RECORD];
+    memset(names, 1, len); /* each name has a length and one byte */
+    cr_assert_eq(SSL_set_alpn_protos(client, names, (unsigned)len), 0);
+}
+
+static void set_groups(SSL *session, const char *groups)
+{
+    char *copy = groups ? mem_strdup(groups) : NULL; /* the macro drops const */
+    cr_assert(!copy || SSL_set1_groups_list(session, copy));
+    mem_free(copy);
 }
 
 static void link_open(
@@ -108,19 +150,19 @@ static void link_open(
 {
     int64_t before = heap_used();
     *link = (struct link){ .server = tls_session_create(context) };
-    cr_assert_eq(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, link->fds), 0);
-    cr_assert_eq(SSL_set_fd(link->server, link->fds[0]), 1);
+    connect_pair(link->fds);
+    tls_records_set_socket(link->server, link->fds[0]);
     link->held = link->most = heap_used() - before;
     link->client_context = SSL_CTX_new(TLS_client_method());
     cr_assert(SSL_CTX_use_certificate(link->client_context, files->certificate));
     cr_assert(SSL_CTX_use_PrivateKey(link->client_context, files->key));
     for (int i = 0; i < certificates; i++)
         cr_assert(SSL_CTX_add1_chain_cert(link->client_context, files->certificate));
-    char *groups = files->groups ? mem_strdup(files->groups) : NULL; /* the macro drops const */
-    cr_assert(!groups || SSL_CTX_set1_groups_list(link->client_context, groups));
-    mem_free(groups);
     link->client = SSL_new(link->client_context);
+    set_groups(link->client, files->groups);
+    set_groups(link->server, files->server_groups);
     SSL_set_bio(link->client, BIO_new(BIO_s_mem()), BIO_new(BIO_s_mem()));
+    pad_hello(link->client, files->padding);
     SSL_set_connect_state(link->client);
 }
 
@@ -207,51 +249,69 @@ static void expect_limit(const char *what, int64_t held, int64_t limit)
     cr_expect(held > 0 && held <= limit, "%s: %ld bytes", what, (long)held);
 }
 
+/* Try more and more certificates. Returns the most that the server has accepted. */
+static int shake_with_certificates(const struct files *files, const char *protocol)
+{
+    enum { STEP = 4 };
+    struct tls_context *context = make_context(files, protocol);
+    int certificates = 0;
+    int64_t open;
+    (void)shake(context, files, 0, &open); /* OpenSSL initializes itself */
+    for (; open && certificates <= 2 * MANY; certificates += STEP) {
+        int64_t most = shake(context, files, certificates, &open);
+        expect_limit(protocol, most, TLS_HANDSHAKE_MEMORY_MAX);
+        cr_expect_leq(open, TLS_OPEN_MEMORY_MAX, "%s: %ld bytes", protocol, (long)open);
+    }
+    cr_expect_eq(open, 0, "%s: too many certificates", protocol);
+    tls_context_unref(context);
+    return certificates - 2 * STEP;
+}
+
 TEST(tls_memory, is_limited_wherever_the_client_stops)
 {
-    static const struct {
-        const char *name;
-        int64_t with_certificates;
-    } protocols[] = {
-        { "TLSv1.2", TLS_HANDSHAKE_MEMORY_MAX + TLS_PROOF_MEMORY_MAX },
-        { "TLSv1.3", TLS_HANDSHAKE_MEMORY_MAX },
-    };
     /* The client chooses the curve. TLS 1.2 also needs that of the certificates in the list. */
-    static const char *const groups[] = { "X25519:P-256", "P-256", "P-384:P-256", "P-521:P-256" };
+    static const char *const groups[] = { "X25519:P-256", "P-521:P-256" };
     struct files files;
-    int64_t open;
     files_make(&files);
-    for (size_t n = 0; n < ARRAY_COUNT(protocols) * ARRAY_COUNT(groups); n++) {
-        size_t i = n % ARRAY_COUNT(protocols);
-        const char *name = protocols[i].name;
-        files.groups = groups[n / ARRAY_COUNT(protocols)];
-        struct tls_context *context = make_context(&files, name);
-        (void)shake(context, &files, 0, &open); /* OpenSSL initializes itself */
-        expect_limit(name, shake(context, &files, 0, &open), TLS_HANDSHAKE_MEMORY_MAX);
-        expect_limit(name, open, TLS_OPEN_MEMORY_MAX);
-        int64_t most = shake(context, &files, MANY, &open);
-        expect_limit(name, most, protocols[i].with_certificates);
-        expect_limit(name, open, TLS_OPEN_MEMORY_MAX);
-        expect_limit(name, shake(context, &files, 2 * MANY, &open), TLS_HANDSHAKE_MEMORY_MAX);
-        cr_expect_eq(open, 0, "%s: too many certificates", name);
-        tls_context_unref(context);
+    for (size_t i = 0; i < 2 * ARRAY_COUNT(groups); i++) {
+        files.groups = groups[i / 2];
+        files.padding = i % 2 ? TLS_HELLO_MAX - PLAIN_HELLO : 0;
+        cr_expect_geq(shake_with_certificates(&files, "TLSv1.3"), MANY);
+        cr_expect_geq(shake_with_certificates(&files, "TLSv1.2"), i % 2 ? MANY / 5 : MANY / 3);
     }
     files_done(&files);
 }
 
-/* The first message of the client, as large as socket_tls.c accepts it, never ends. */
-TEST(tls_memory, of_an_unfinished_hello_is_limited)
+/* Let the client begin a ClientHello of `size` bytes that never ends. */
+static void send_hello_start(struct link *link, uint32_t size)
 {
-    static uint8_t hello[RECORD] = { 0x16, 3, 1, 0x3f, 0xfb, 1, 0, 0x3f, 0xf7, 3, 3 };
+    uint8_t start[TLS_HELLO_START + 2] = { 0x16, 3, 3, 0, 6, [TLS_HELLO_START] = 3, 3 };
+    be_put32(start + 5, size);
+    start[5] = 1;
+    send_parts(link, bytes_of(start, sizeof(start)), tls_session_handshake);
+}
+
+/* The server asks for a second ClientHello if it lacks the group of the key in the first one. */
+TEST(tls_memory, of_a_second_hello_is_limited)
+{
     struct files files;
     struct link link;
+    int64_t open;
     files_make(&files);
-    struct tls_context *context = make_context(&files, "TLSv1.2,TLSv1.3");
-    link_open(&link, context, &files, 0);
-    send_parts(&link, bytes_of(hello, sizeof(hello) - 1), tls_session_handshake);
-    cr_assert_not(link.refused);
-    expect_limit("an unfinished hello", link.most, TLS_HANDSHAKE_MEMORY_MAX);
-    link_close(&link);
+    files.groups = "P-384:P-256";
+    files.server_groups = "P-256";
+    struct tls_context *context = make_context(&files, "TLSv1.3");
+    (void)shake(context, &files, 0, &open);
+    cr_expect_gt(open, 0);
+    for (uint32_t size = TLS_HELLO_MAX; size <= TLS_HELLO_MAX + 1; size++) {
+        link_open(&link, context, &files, 0);
+        (void)SSL_do_handshake(link.client);
+        cr_assert(exchange(&link, tls_session_handshake) && !link.refused);
+        send_hello_start(&link, size);
+        cr_expect_eq(link.refused, size > TLS_HELLO_MAX);
+        expect_limit("a second hello", link.most, TLS_HANDSHAKE_MEMORY_MAX);
+        link_close(&link);
+    }
     tls_context_unref(context);
     files_done(&files);
 }

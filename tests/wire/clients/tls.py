@@ -180,6 +180,30 @@ def test_records_in_pieces():
                     assert int.from_bytes(each.answer(size)[:4], "big") == one
 
 
+def test_a_login_with_records_in_pieces():
+    """The broker waits for the rest of a record without using the processor, and loses no byte at the login."""
+    jaas = 'org.apache.kafka.common.security.plain.PlainLoginModule required user_ada="secret";'
+    settings = {"listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,SSL:SASL_SSL", "sasl.enabled.mechanisms": "PLAIN",
+                "listener.name.ssl.plain.sasl.jaas.config": jaas}
+    with Place() as place, place.broker(**settings) as broker:
+        for password, record_size in (("secret", 16384), ("secret", 30), ("wrong", 16384)):
+            each = Pieces(broker, place.context())
+            each.write(APIS.request("SaslHandshake", 1, {"Mechanism": "PLAIN"}) +
+                       APIS.request("SaslAuthenticate", 1, {"AuthBytes": "\0ada\0" + password}) +
+                       APIS.request("ApiVersions", 0, {}, client_id="c" * 5000), record_size)
+            for size in (3, 10):  # a part of the header, and of the body
+                each.send(size)
+                before = broker.cpu_seconds()
+                time.sleep(0.3)
+                assert broker.cpu_seconds() - before < 0.1
+            each.send(len(each.left))
+            expected = [("SaslHandshake", 1, 0), ("SaslAuthenticate", 1, 0 if password == "secret" else 58)]
+            for api, version, code in expected + [("ApiVersions", 0, 0)] * (password == "secret"):
+                response = APIS.answer(api, version, each.answer(int.from_bytes(each.answer(4), "big")))
+                assert response["ErrorCode"] == code, (api, response)
+            each.socket.close()
+
+
 def test_java_client():
     with Place() as place, place.broker(ssl_client_auth="required") as broker:
         pathlib.Path(place / "client.properties").write_text(
@@ -368,7 +392,7 @@ def test_an_unfinished_handshake_is_closed():
 
 
 def test_stalled_handshakes_leave_room_for_others():
-    hello = b"\x16\x03\x01\x3f\x00\x01\x00\x3e\xfc\x03\x03" + bytes(10000)  # a part of a message
+    hello = b"\x16\x03\x01\x0f\x00\x01\x00\x0e\xfc\x03\x03" + bytes(3000)  # a part of a message
     with Place() as place, place.broker() as broker:
         assert is_served(broker, place.context()) is True
         before, stalled = broker.status_kib("VmRSS"), []
