@@ -183,7 +183,8 @@ def test_records_in_pieces():
 def test_a_login_with_records_in_pieces():
     """The broker waits for the rest of a record without using the processor, and loses no byte at the login."""
     jaas = 'org.apache.kafka.common.security.plain.PlainLoginModule required user_ada="secret";'
-    settings = {"listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,SSL:SASL_SSL", "sasl.enabled.mechanisms": "PLAIN",
+    settings = {"listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,SSL:SASL_SSL",
+                "sasl.enabled.mechanisms": "PLAIN",
                 "listener.name.ssl.plain.sasl.jaas.config": jaas}
     with Place() as place, place.broker(**settings) as broker:
         for password, record_size in (("secret", 16384), ("secret", 30), ("wrong", 16384)):
