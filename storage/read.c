@@ -9,6 +9,9 @@
  *    waiting for the disk. A large result can stay in the file (file_range.h).
  *  - A read job in the worker pool does all work that may take long: read data that is not in the
  *    page cache, open a file, load a footer, build an index, or verify bytes.
+ *  - With log_read.prefetch, the job of a large read from an open file only brings verified bytes
+ *    into the page cache. The event loop then repeats the read, which needs no new memory. If the
+ *    bytes have left the cache by then, a second job copies them.
  *
  * Only verified bytes are returned (verify.h). Damage makes only its own batches unreadable: reads
  * end before it, fail with -EBADMSG inside it, and work again after it. If the write-ahead log was
@@ -471,10 +474,12 @@ static int log_read_from_ring(struct storage *storage, struct log_read *read, ui
 
 /* ---- reads from a segment -------------------------------------------------------------------- */
 
+enum { PREFETCH_MIN = 64 * 1024 }; /* fewer bytes are cheaper to copy in the job */
+
 struct log_read_state {
     struct read_job job;
     struct log_read *read; /* NULL: the read was cancelled */
-    struct buffer_pool *pool;
+    bool prefetch;         /* the job leaves the bytes in the page cache; it may clear this */
     struct read_limits limits;
     int64_t end_offset; /* value of read->end_offset at the start of the read */
     struct buffer *buffer;
@@ -488,10 +493,39 @@ static int log_read_status(
     return status == 0 && !buffer && cut ? -EBADMSG : status;
 }
 
+static int log_read_start(struct storage *storage, struct log_read *read, bool may_prefetch);
+
+/* Return the bytes to prefetch for a read at a position; 0: the read is too small. */
+static size_t prefetch_len(const struct segment_reader *reader, uint64_t from, size_t max_bytes)
+{
+    uint64_t left = reader->size - from;
+    size_t len = left < max_bytes ? (size_t)left : max_bytes;
+    return len < PREFETCH_MIN ? 0 : len;
+}
+
+/* Bring the next bytes into the page cache, and verify them. Returns whether the event loop can
+ * read them now. After an error, the read that follows finds it again. */
+static bool read_job_prefetch(struct read_job *job, size_t max_bytes)
+{
+    const struct segment_reader *reader = &job->reader;
+    uint64_t from = job->location.position;
+    size_t len = prefetch_len(reader, from, max_bytes);
+    if (len == 0 || job->damage.end_position > 0 ||
+        reader->disk->prefetch(reader->file, from, len) < 0 ||
+        !segment_reader_is_cached(reader, from)) /* as on a file system without RWF_NOWAIT */
+        return false;
+    uint64_t verified = reader->limit > from ? reader->limit - from : 0;
+    return verified >= len || read_job_verify_more(job, job->offset, len - (size_t)verified) == 0;
+}
+
 static int log_read_run(struct read_job *job)
 {
     struct log_read_state *state = container_of(job, struct log_read_state, job);
     int status = read_job_locate(job, job->offset);
+    state->prefetch =
+        state->prefetch && status == 0 && read_job_prefetch(job, state->limits.max_bytes);
+    if (state->prefetch)
+        return 0;
     if (status == 0)
         status = read_job_take(job, &state->limits, &state->buffer);
     return log_read_status(&state->limits, state->end_offset, state->buffer, status);
@@ -505,6 +539,14 @@ static void log_read_done(struct read_job *job)
     if (!read) {
         buffer_unref(state->buffer);
         mem_free(state);
+        return;
+    }
+    if (status == 0 && state->prefetch) {
+        struct storage *storage = job->storage;
+        mem_free(state);
+        status = log_read_start(storage, read, false);
+        if (status != -EINPROGRESS)
+            read->done(read, status);
         return;
     }
     if (status == 0 && read->log->topic->deleted)
@@ -540,10 +582,12 @@ static struct read_limits log_read_limits(
     };
 }
 
-static int log_read_in_pool(struct storage *storage, struct log_read *read, struct segment *segment)
+static int log_read_in_pool(
+    struct storage *storage, struct log_read *read, struct segment *segment, bool may_prefetch)
 {
     struct log_read_state *state = mem_zalloc(1, sizeof(*state));
     state->read = read;
+    state->prefetch = may_prefetch && segment->file && storage->platform->disk->table->prefetch;
     state->limits = log_read_limits(read, segment);
     state->end_offset = read->end_offset;
     state->job.log = read->log;
@@ -561,14 +605,14 @@ static int log_read_in_pool(struct storage *storage, struct log_read *read, stru
 }
 
 static int log_read_from_segment(
-    struct storage *storage, struct log_read *read, struct segment *segment)
+    struct storage *storage, struct log_read *read, struct segment *segment, bool may_prefetch)
 {
     struct batch_location location;
     const struct damage *damage = verified_ranges_damage_from(&segment->verified, read->offset);
     if (damage && damage->offset <= read->offset)
         return -EBADMSG;
     if (!segment->file || !read_job_find_offset(segment, read->offset, &location))
-        return log_read_in_pool(storage, read, segment);
+        return log_read_in_pool(storage, read, segment, may_prefetch);
     struct segment_reader reader = segment_reader_of(segment, true);
     struct read_limits limits = log_read_limits(read, segment);
     reader.limit = segment_verified_end(segment, location.position);
@@ -576,11 +620,16 @@ static int log_read_from_segment(
     if (status == 0 && read->file_ranges)
         read->buffer =
             file_range_create(read->file_ranges, &reader, &segment->index, &location, &limits);
+    /* A copy that stops at a missing page would be wasted. */
+    size_t ahead = may_prefetch ? prefetch_len(&reader, location.position, limits.max_bytes) : 0;
+    if (status == 0 && !read->buffer && ahead > 0 &&
+        !segment_reader_is_cached(&reader, location.position + ahead - 1))
+        status = -EAGAIN;
     if (status == 0 && !read->buffer)
         status = segment_reader_read(
             &reader, &location, &limits, log_read_buffers(storage, read), &read->buffer);
     if (status == -EAGAIN)
-        return log_read_in_pool(storage, read, segment);
+        return log_read_in_pool(storage, read, segment, may_prefetch);
     read->one_size = limits.one_size;
     status = log_read_status(&limits, read->end_offset, read->buffer, status);
     file_cache_touch(&storage->file_cache, segment);
@@ -594,7 +643,7 @@ static int log_read_from_segment(
 
 /* ---- log_read -------------------------------------------------------------------------------- */
 
-int log_read(struct storage *storage, struct log_read *read)
+static int log_read_start(struct storage *storage, struct log_read *read, bool may_prefetch)
 {
     struct log *log = read->log;
     const struct log_body *body = log->body;
@@ -624,7 +673,12 @@ int log_read(struct storage *storage, struct log_read *read)
     uint32_t entry = log_entry_find(log, read->offset > base_offset ? read->offset : base_offset);
     if (entry < body->count)
         return log_read_from_ring(storage, read, entry);
-    return log_read_from_segment(storage, read, segment);
+    return log_read_from_segment(storage, read, segment, may_prefetch);
+}
+
+int log_read(struct storage *storage, struct log_read *read)
+{
+    return log_read_start(storage, read, read->prefetch);
 }
 
 void log_read_cancel(struct log_read *read)

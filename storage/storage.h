@@ -472,10 +472,13 @@ struct log_read {
      * one_max (0: no limit). */
     bool at_least_one;
     size_t one_max;
-    /* Memory for the result, unless it must be read from disk; NULL: that of the platform. */
+    /* Memory for the result, unless a worker thread copies it; NULL: that of the platform. */
     struct buffer_pool *buffers;
     /* If not NULL, the result may be a range of a file (segment/file_range.h). */
     struct file_ranges *file_ranges;
+    /* Let a large read from disk only fill the page cache, and then start again. This needs less
+     * CPU, but `done` can get -ERANGE if the records are deleted in between. */
+    bool prefetch;
     void (*done)(struct log_read *read, int status);
     /* The result, after log_read has returned 0 or `done` was called with status 0. Release it with
      * buffer_unref. NULL: there is no batch below end_offset, or the first one does not fit into

@@ -828,6 +828,7 @@ static bool fetch_read_part(struct fetch_part *part)
         .at_least_one = budget.at_least_one,
         .one_max = BATCH_READ_MAX,
         .file_ranges = connection_file_ranges(fetch->request->connection),
+        .prefetch = true,
         .done = fetch_read_done };
     fetch_start_read(part);
     return true;

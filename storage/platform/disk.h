@@ -85,6 +85,8 @@ struct disk_table {
      * uses this, because it must not wait. */
     int (*read_nowait)(
         struct disk_file *file, uint64_t position, void *to, size_t len, size_t *ret_len);
+    /* Reads bytes into the page cache, without copying them, and waits for them. May be NULL. */
+    int (*prefetch)(struct disk_file *file, uint64_t position, size_t len);
     /* Writes all buffers. After an error, any part of them may have been written. */
     int (*writev)(
         struct disk_file *file, uint64_t position, const struct iovec *iov, int iov_count);

@@ -20,6 +20,7 @@
 #include <string.h>
 #include <sys/file.h>
 #include <sys/ioctl.h>
+#include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <sys/statfs.h>
 #include <sys/statvfs.h>
@@ -201,6 +202,26 @@ int disk_posix_read_nowait(
         status = disk_posix_size(file, &size) < 0 || position + *ret_len < size ? -EAGAIN : 0;
     /* If RWF_NOWAIT is not supported, return -EAGAIN, because a normal read might wait. */
     return status == -EOPNOTSUPP || status == -ENOSYS || status == -EINVAL ? -EAGAIN : status;
+}
+
+/* Sends the bytes to /dev/null. POSIX_FADV_WILLNEED would not wait for them, and needs three times
+ * as much CPU, because it does not use large folios. */
+int disk_posix_prefetch(struct disk_file *file, uint64_t position, size_t len)
+{
+    struct stat info;
+    int null = open("/dev/null", O_WRONLY | O_CLOEXEC);
+    if (null < 0)
+        return -errno;
+    int status = fstat(null, &info) == 0 && S_ISCHR(info.st_mode) ? 0 : -ENODEV;
+    for (off_t at = (off_t)position, end = at + (off_t)len; status == 0 && at < end;) {
+        ssize_t sent = sendfile(null, file->fd, &at, (size_t)(end - at));
+        if (sent == 0)
+            break; /* the end of the file */
+        if (sent < 0 && errno != EINTR)
+            status = -errno;
+    }
+    (void)close(null);
+    return status;
 }
 
 /* Writes all `count` buffers. Modifies `iov`. */

@@ -29,6 +29,7 @@ int disk_posix_read(
     struct disk_file *file, uint64_t position, void *to, size_t len, size_t *ret_len);
 int disk_posix_read_nowait(
     struct disk_file *file, uint64_t position, void *to, size_t len, size_t *ret_len);
+int disk_posix_prefetch(struct disk_file *file, uint64_t position, size_t len);
 int disk_posix_writev(
     struct disk_file *file, uint64_t position, const struct iovec *iov, int iov_count);
 int disk_posix_fallocate(struct disk_file *file, uint64_t position, uint64_t len);
@@ -54,7 +55,8 @@ int disk_posix_descriptor(struct disk_file *file);
     .sync_dir = disk_posix_sync_dir, .sync_all = disk_posix_sync_all, .rename = disk_posix_rename, \
     .remove = disk_posix_remove, .space = disk_posix_space, .lock = disk_posix_lock,               \
     .is_buffered = disk_posix_is_buffered, .boot_id = disk_posix_boot_id,                          \
-    .descriptor = disk_posix_descriptor, .sync_all_id = disk_posix_sync_all_id
+    .descriptor = disk_posix_descriptor, .sync_all_id = disk_posix_sync_all_id,                    \
+    .prefetch = disk_posix_prefetch
 
 /* Call this after a failed read or write. Some file systems accept O_DIRECT when a file is opened,
  * but then fail each read and write with -EINVAL. If `status` is that error, switches the file to

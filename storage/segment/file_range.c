@@ -34,20 +34,13 @@ static bool find_end(const struct segment_reader *reader, const struct index *in
     return segment_reader_walk(reader, end, batch_is_within, bounds) == 0;
 }
 
-static bool byte_is_cached(const struct segment_reader *reader, uint64_t position)
-{
-    uint8_t byte;
-    size_t len;
-    return reader->disk->read_nowait(reader->file, position, &byte, 1, &len) == 0 && len == 1;
-}
-
 static bool range_is_cached(const struct segment_reader *reader, uint64_t from, uint64_t to)
 {
     for (uint64_t position = from + FILE_RANGE_PROBE; position < to; position += FILE_RANGE_PROBE) {
-        if (!byte_is_cached(reader, position))
+        if (!segment_reader_is_cached(reader, position))
             return false;
     }
-    return byte_is_cached(reader, to - 1);
+    return segment_reader_is_cached(reader, to - 1);
 }
 
 static void file_range_destroy(struct buffer *buffer)

@@ -27,6 +27,13 @@ static int reader_read_bytes(
                           : reader->disk->read(reader->file, position, to, len, ret_len);
 }
 
+bool segment_reader_is_cached(const struct segment_reader *reader, uint64_t position)
+{
+    uint8_t byte;
+    size_t len;
+    return reader->disk->read_nowait(reader->file, position, &byte, 1, &len) == 0 && len == 1;
+}
+
 int segment_reader_walk(const struct segment_reader *reader, struct batch_location *location,
     bool (*each)(
         void *context, const struct batch_location *location, const struct batch_view *view),

@@ -70,4 +70,7 @@ struct read_limits {
 int segment_reader_read(const struct segment_reader *reader, struct batch_location *location,
     struct read_limits *limits, struct buffer_pool *pool, struct buffer **ret) MUST_CHECK;
 
+/* Return whether the byte at a position can be read without waiting for the disk. */
+bool segment_reader_is_cached(const struct segment_reader *reader, uint64_t position);
+
 #endif

@@ -100,6 +100,14 @@ static int wrap_read_nowait(
                       : test->inner->table->read_nowait(file->inner, position, to, len, ret_len);
 }
 
+static int wrap_prefetch(struct disk_file *file, uint64_t position, size_t len)
+{
+    struct platform_test *test = test_of(file->disk);
+    int status = fault(test, CALL_PREFETCH, file->path);
+    const struct disk_table *inner = test->inner->table;
+    return status < 0 || !inner->prefetch ? status : inner->prefetch(file->inner, position, len);
+}
+
 static int wrap_writev(
     struct disk_file *file, uint64_t position, const struct iovec *iov, int iov_count)
 {
@@ -259,6 +267,7 @@ static const struct disk_table wrap_table = {
     .list = wrap_list,
     .read = wrap_read,
     .read_nowait = wrap_read_nowait,
+    .prefetch = wrap_prefetch,
     .writev = wrap_writev,
     .fallocate = wrap_fallocate,
     .truncate = wrap_truncate,

@@ -25,6 +25,7 @@ enum disk_call {
     CALL_MKDIR,
     CALL_READ,
     CALL_READ_NOWAIT,
+    CALL_PREFETCH,
     CALL_WRITE, /* writev */
     CALL_FALLOCATE,
     CALL_TRUNCATE,

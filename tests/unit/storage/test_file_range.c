@@ -127,3 +127,112 @@ TEST(file_range, has_only_verified_bytes_of_the_page_cache)
     log_read_cancel(&read);
     storage_test_end(&test);
 }
+
+/* ---- reads that begin with a prefetch ---- */
+
+struct cold_read {
+    struct storage_test test;
+    struct file_ranges ranges;
+    struct log_read read;
+    bool done;
+    int status;
+};
+
+static void cold_read_done(struct log_read *read, int status)
+{
+    struct cold_read *cold = container_of(read, struct cold_read, read);
+    cold->done = true;
+    cold->status = status;
+}
+
+/* Start a read of 1 MiB that finds nothing in the page cache. */
+static void cold_read_start(struct cold_read *cold, struct log *log, int64_t offset)
+{
+    cold->done = false;
+    cold->ranges.count_max = 1;
+    cold->read = (struct log_read){ .log = log,
+        .offset = offset,
+        .end_offset = log->end_offset,
+        .max_bytes = 1 << 20,
+        .at_least_one = true,
+        .file_ranges = &cold->ranges,
+        .prefetch = true,
+        .done = cold_read_done };
+    cold->test.platform.faults[CALL_READ_NOWAIT] = (struct disk_fault){ -EAGAIN };
+    cr_assert_eq(log_read(cold->test.storage, &cold->read), -EINPROGRESS);
+    cold->test.platform.faults[CALL_READ_NOWAIT] = (struct disk_fault){ 0 };
+}
+
+/* Wait for the read, and compare its result with a copy. Returns whether it was a range. */
+static bool cold_read_finish(struct cold_read *cold)
+{
+    struct buffer *copy;
+    storage_test_wait(&cold->test, &cold->done);
+    cr_assert_eq(cold->status, 0);
+    cr_assert_eq(
+        storage_test_read(&cold->test, cold->read.log, cold->read.offset, 1 << 20, &copy), 0);
+    struct file_range *range = file_range_of(cold->read.buffer);
+    cr_assert_gt(copy->len, 900 << 10);
+    if (range)
+        must_have(range, copy);
+    else
+        cr_assert(bytes_equal(buffer_bytes(cold->read.buffer), buffer_bytes(copy)));
+    buffer_unref(cold->read.buffer);
+    buffer_unref(copy);
+    return range;
+}
+
+TEST(file_range, is_the_result_of_a_prefetch)
+{
+    struct cold_read cold = { 0 };
+    struct buffer *buffer;
+    struct log *log = begin(&cold.test, "4096");
+    cold_read_start(&cold, log, 1000);
+    cr_assert(cold_read_finish(&cold));
+
+    storage_test_reopen(&cold.test); /* now the job must also verify the bytes */
+    log = storage_test_log(&cold.test, "t", 0);
+    cr_assert_eq(storage_test_read(&cold.test, log, 1, 1, &buffer), 0);
+    buffer_unref(buffer);
+    cold_read_start(&cold, log, 1000);
+    cr_assert(cold_read_finish(&cold));
+    storage_test_end(&cold.test);
+}
+
+TEST(file_range, is_replaced_by_a_copy_if_the_prefetch_does_not_help)
+{
+    static const struct {
+        enum disk_call call;
+        struct disk_fault fault;
+        uint64_t jobs;
+    } cases[] = {
+        { CALL_PREFETCH, { -ENOENT }, 1 },             /* there is no /dev/null */
+        { CALL_READ_NOWAIT, { -EAGAIN }, 1 },          /* the file system lacks RWF_NOWAIT */
+        { CALL_READ_NOWAIT, { -EAGAIN, NULL, 1 }, 2 }, /* the pages are evicted again */
+    };
+    struct cold_read cold = { 0 };
+    struct log *log = begin(&cold.test, "4096");
+    for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
+        uint64_t before = storage_stats(cold.test.storage).reads_cold;
+        cold.test.platform.calls[CALL_PREFETCH] = 0;
+        cold_read_start(&cold, log, 1000);
+        cold.test.platform.faults[cases[i].call] = cases[i].fault;
+        storage_test_wait(&cold.test, &cold.done);
+        cold.test.platform.faults[cases[i].call] = (struct disk_fault){ 0 };
+        cr_assert_eq(storage_stats(cold.test.storage).reads_cold - before, cases[i].jobs);
+        cr_assert_eq(cold.test.platform.calls[CALL_PREFETCH], 1);
+        cr_assert_not(cold_read_finish(&cold), "case %zu", i);
+    }
+    storage_test_end(&cold.test);
+}
+
+TEST(file_range, is_not_made_if_the_topic_is_deleted_during_the_prefetch)
+{
+    struct cold_read cold = { 0 };
+    cold_read_start(&cold, begin(&cold.test, "4096"), 1000);
+    storage_test_delete(&cold.test, "t");
+    storage_test_wait(&cold.test, &cold.done);
+    cr_assert_eq(cold.status, -ENOENT);
+    cr_assert_null(cold.read.buffer);
+    storage_test_end(&cold.test);
+}
