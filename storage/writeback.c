@@ -375,8 +375,7 @@ static void writeback_run_prepare(struct storage *storage, struct run *run)
     run->allocate = writeback_run_allocation(storage, run);
     if (!run->file) {
         run->path = log_segment_path(segment);
-        run->transient = storage->file_cache.files + storage->file_cache.opening >=
-                         storage->file_cache.files_max;
+        run->transient = !file_cache_make_room(&storage->file_cache);
         storage->file_cache.opening += !run->transient;
         run->make_directory = !log->body->directory_made;
         if (run->fresh || run->make_directory)

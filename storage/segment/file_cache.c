@@ -80,15 +80,30 @@ void file_cache_remove(struct file_cache *cache, struct segment *segment)
     cache_drop_index(cache, segment);
 }
 
-void file_cache_evict(struct file_cache *cache)
+/* Close files that are synced and not in use, until at most `count` are open. */
+static void cache_close_files(struct file_cache *cache, uint32_t count)
 {
     list_foreach_safe (node, following, &cache->open) {
         struct segment *segment = list_entry(node, struct segment, open_link);
-        if (cache->files <= cache->files_max)
+        if (cache->files <= count)
             break;
         if (segment->users == 0 && list_empty(&segment->dirty))
             cache_close_file(cache, segment);
     }
+}
+
+bool file_cache_make_room(struct file_cache *cache)
+{
+    if (cache->opening >= cache->files_max)
+        return false;
+    uint32_t others = cache->files_max - cache->opening - 1;
+    cache_close_files(cache, others);
+    return cache->files <= others;
+}
+
+void file_cache_evict(struct file_cache *cache)
+{
+    cache_close_files(cache, cache->files_max);
     list_foreach_safe (node, following, &cache->indexed) {
         struct segment *segment = list_entry(node, struct segment, index_link);
         if (cache->index_bytes <= cache->index_bytes_max)

@@ -14,6 +14,7 @@
 #ifndef STORAGE_SEGMENT_FILE_CACHE_H
 #define STORAGE_SEGMENT_FILE_CACHE_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -52,6 +53,9 @@ void file_cache_remove(struct file_cache *cache, struct segment *segment);
 /* Close files and free indexes until the cache is within its limits, or until nothing more can be
  * freed. */
 void file_cache_evict(struct file_cache *cache);
+/* Return whether a writer may open one more file for the cache. A full cache closes a file for it,
+ * if it can. */
+bool file_cache_make_room(struct file_cache *cache);
 /* Add a batch to the segment's index. */
 void file_cache_index_batch(
     struct file_cache *cache, struct segment *segment, const struct index_entry *batch);

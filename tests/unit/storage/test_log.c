@@ -13,6 +13,7 @@
 #include "storage/put_durability.h"
 #include "storage/segment/file_cache.h"
 #include "storage/segment/index.h"
+#include "storage/storage_internal.h"
 #include "tests/test.h"
 #include "tests/unit/storage/storage_test.h"
 
@@ -132,6 +133,32 @@ TEST(log, limits_its_open_files)
     storage_test_kill(&test);
     for (int32_t i = 0; i < 12; i++)
         storage_test_check(&test, storage_test_log(&test, "t", i));
+    storage_test_end(&test);
+}
+
+TEST(log, closes_a_synced_file_to_keep_a_new_one_open)
+{
+    enum { OPEN = 3 };
+    struct storage_test test;
+    storage_test_setup(&test);
+    test.config.segment_files_max = OPEN;
+    test.config.checkpoint_ms = 60000;
+    storage_test_open(&test);
+    struct topic *topic = storage_test_create(&test, "t", OPEN + 1, NULL, NULL);
+    for (int32_t i = 0; i < OPEN; i++)
+        cr_assert_eq(storage_test_append(&test, topic->logs[i], 5, 1), 0);
+    uint64_t checkpoints = storage_stats(test.storage).checkpoints;
+    while (storage_stats(test.storage).checkpoints == checkpoints)
+        storage_test_pass(&test, 10000);
+    for (int round = 0; round < 3; round++) {
+        uint64_t opens = test.platform.calls[CALL_OPEN];
+        cr_assert_eq(storage_test_append(&test, topic->logs[OPEN], 5, 1), 0);
+        write_back(&test);
+        cr_assert(round == 0 || test.platform.calls[CALL_OPEN] == opens);
+        cr_assert_eq(test.storage->file_cache.files, OPEN);
+    }
+    for (int32_t i = 0; i <= OPEN; i++)
+        storage_test_check(&test, topic->logs[i]);
     storage_test_end(&test);
 }
 
