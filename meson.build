@@ -47,8 +47,8 @@ subdir('tools')
 # The two programs; both lie side by side here, so that one finds the other.
 millrace_client_exe = executable('millrace-client', tools_client_main, dependencies: [tools_client_dep],
   install: true, install_dir: get_option('prefix') / 'libexec' / 'millrace')
-millrace_exe = executable('millrace', tools_millrace_main, dependencies: [tools_text_dep, broker_dep],
-  install: true)
+millrace_exe = executable('millrace', tools_millrace_main,
+  dependencies: [tools_text_dep, broker_dep, client_file_dep], install: true)
 
 subdir('tools/packages')
 subdir('tests')

@@ -11,6 +11,7 @@ int16_t link_request_version(enum api_key key)
         [API_LIST_OFFSETS] = 2,
         [API_METADATA] = 4,
         [API_FIND_COORDINATOR] = 2,
+        [API_SASL_HANDSHAKE] = 1,
         [API_API_VERSIONS] = 0,
         [API_CREATE_TOPICS] = 4,
         [API_DELETE_TOPICS] = 3,
@@ -18,7 +19,8 @@ int16_t link_request_version(enum api_key key)
         [API_ADD_PARTITIONS_TO_TXN] = 1,
         [API_ADD_OFFSETS_TO_TXN] = 1,
         [API_END_TXN] = 1,
-        [API_TXN_OFFSET_COMMIT] = 2 };
+        [API_TXN_OFFSET_COMMIT] = 2,
+        [API_SASL_AUTHENTICATE] = 1 };
     CHECK((size_t)key < ARRAY_COUNT(versions));
     return versions[key];
 }

@@ -22,8 +22,7 @@ size_t scram_digest_size(enum sasl_mechanism mechanism)
     return mechanism == SASL_SCRAM_SHA_512 ? 64 : 32;
 }
 
-static void scram_hmac(
-    enum sasl_mechanism mechanism, const uint8_t *key, struct bytes text, uint8_t *to)
+void scram_hmac(enum sasl_mechanism mechanism, const uint8_t *key, struct bytes text, uint8_t *to)
 {
     CHECK(HMAC(scram_digest(mechanism), key, (int)scram_digest_size(mechanism), text.data, text.len,
         to, NULL));
@@ -64,9 +63,7 @@ void scram_derive_from_password(
 
 /* ---- messages ---- */
 
-/* Cut the attribute "KEY=VALUE" from the front of `rest`, with the comma after it. Returns false if
- * the message does not continue with this attribute. */
-static bool scram_cut(struct bytes *rest, char key, struct bytes *value)
+bool scram_cut(struct bytes *rest, char key, struct bytes *value)
 {
     if (rest->len < 2 || rest->data[0] != (uint8_t)key || rest->data[1] != '=')
         return false;

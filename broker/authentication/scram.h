@@ -40,6 +40,8 @@ static inline bool scram_is_mechanism(int mechanism)
 }
 /* Return the size of the mechanism's digests and keys in bytes. */
 size_t scram_digest_size(enum sasl_mechanism mechanism);
+/* Compute the HMAC of a text. `key` and `to` have scram_digest_size bytes. */
+void scram_hmac(enum sasl_mechanism mechanism, const uint8_t *key, struct bytes text, uint8_t *to);
 /* Compute the salted password, which has scram_digest_size bytes. This takes milliseconds. */
 void scram_salt_password(enum sasl_mechanism mechanism, const char *password, struct bytes salt,
     int32_t iterations, uint8_t *salted);
@@ -49,6 +51,10 @@ void scram_derive_keys(
 /* Derive the two keys from a password with the salt and the iterations of the credential. */
 void scram_derive_from_password(
     enum sasl_mechanism mechanism, const char *password, struct scram_credential *credential);
+
+/* Cut the attribute "KEY=VALUE" from the front of `rest`, with the comma after it. Returns false if
+ * the message does not continue with this attribute. */
+bool scram_cut(struct bytes *rest, char key, struct bytes *value) MUST_CHECK;
 
 /* One login. Initialize it with zeros and the mechanism. */
 struct scram_exchange {

@@ -13,6 +13,7 @@
 #include "protocol/compress.h"
 #include "protocol/header.h"
 #include "tools/bench/latency.h"
+#include "tools/client/client_file.h"
 #include "tools/client/interrupt.h"
 #include "tools/command.h"
 #include "tools/link.h"
@@ -30,7 +31,7 @@ enum {
 /* The command line; 0 stands for an option that is not given. */
 struct bench_settings {
     struct settings settings;
-    const char *bootstrap, *topic, *acks;
+    const char *bootstrap, *command_config, *profile, *topic, *acks;
     struct texts configs, properties;
     int64_t partitions, replication_factor, connections, consumers;
     int64_t record_size, batch_size, fetch_size, keys, in_flight, rate;
@@ -122,7 +123,10 @@ struct bench {
     clockid_t broker_clock;
 
     /* the cluster */
-    struct bench_tls *tls; /* NULL: plaintext */
+    struct client_file file; /* its properties include the options -X */
+    char *bootstrap;         /* HOST:PORT,... */
+    struct bench_tls *tls;   /* NULL: plaintext */
+    struct bench_sasl *sasl; /* NULL: no login */
     struct link control;
     char *control_address, *controller_address, *topic;
     bool delete_topic;
@@ -171,7 +175,7 @@ int call_decode(struct bench *bench, enum api_key key, uint32_t correlation_id, 
 /* Send a request and wait for its response. Returns 0 or an error for bench_fail_link. */
 int call(struct bench *bench, struct link *link, enum api_key key, const void *request,
     void *response) MUST_CHECK;
-/* Connect to HOST:PORT and wait until the broker has answered. Returns the same as `call`. */
+/* Connect to HOST:PORT, wait until the broker has answered, and log in. Returns as `call` does. */
 int call_connect(struct bench *bench, struct link *link, const char *address) MUST_CHECK;
 /* Split HOST:PORT. Returns the host in new memory, or NULL if the text has another form. */
 char *address_split(const char *address, const char **ret_port);
@@ -202,6 +206,8 @@ void producer_queue(struct bench *bench, struct client *client);
 bool producer_handle(struct bench *bench, struct client *client, struct bytes frame);
 /* Queue the next fetch request. */
 void consumer_queue(struct bench *bench, struct client *client);
+/* Ask the broker to remove the fetch session, without waiting for the response. */
+void consumer_end_session(struct client *client);
 bool consumer_handle(struct bench *bench, struct client *client, struct bytes frame);
 
 /* ---- load.c ---- */

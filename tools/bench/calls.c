@@ -8,6 +8,7 @@
 
 #include "protocol/base/mem.h"
 #include "tools/bench/bench.h"
+#include "tools/bench/sasl.h"
 #include "tools/bench/tls.h"
 #include "tools/link_request.h"
 
@@ -39,6 +40,9 @@ bool bench_fail_link(struct bench *bench, const char *address, int error)
     case ENXIO: return bench_fail(bench, EXIT_UNREACHABLE, "cannot find the host of %s", address);
     case EKEYREJECTED:
         return bench_fail(bench, EXIT_FAILED, "TLS with %s failed: %s", address, tls_reason(bench));
+    case ENOKEY:
+        return bench_fail(
+            bench, EXIT_FAILED, "the login at %s failed: %s", address, sasl_reason(bench));
     case EPROTO:
     case EBADMSG:
         return bench_fail(bench, EXIT_FAILED, "%s sent no valid Kafka response%s", address,
@@ -46,10 +50,7 @@ bool bench_fail_link(struct bench *bench, const char *address, int error)
     case EPIPE:
     case ECONNRESET:
         return bench_fail(bench, EXIT_FAILED, "%s closed the connection%s", address,
-            bench->start
-                ? ""
-                : "; it may limit connections, differ from -X security.protocol in its use "
-                  "of TLS, or need SASL, which bench does not support");
+            bench->start ? "" : "; it may limit connections, or need another -X security.protocol");
     case EMFILE:
     case ENOMEM:
         return bench_fail(bench, EXIT_FAILED, "connection to %s: %s", address, strerror(-error));
@@ -163,5 +164,5 @@ int call_connect(struct bench *bench, struct link *link, const char *address)
     }
     freeaddrinfo(found);
     mem_free(host);
-    return error;
+    return error || !bench->sasl ? error : sasl_login(bench, link);
 }

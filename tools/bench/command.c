@@ -2,12 +2,13 @@
 #include "tools/bench/command.h"
 
 #include <inttypes.h>
-#include <stdlib.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
 #include "protocol/base/mem.h"
 #include "tools/bench/bench.h"
+#include "tools/bench/properties.h"
+#include "tools/bench/sasl.h"
 #include "tools/bench/tls.h"
 
 enum {
@@ -22,8 +23,14 @@ enum {
 
 #define FIELD(member) offsetof(struct bench_settings, member)
 static const struct option bench_options[] = {
-    { 'b', "bootstrap-server", "HOST:PORT", "brokers to ask first, with commas between them",
-        "127.0.0.1:9092", OPTION_TEXT, FIELD(bootstrap), 0, 0 },
+    { 'b', "bootstrap-server", "HOST:PORT",
+        "brokers to ask first, with commas between them\n(default: that of the file, or "
+        "127.0.0.1:9092)",
+        NULL, OPTION_TEXT, FIELD(bootstrap), 0, 0 },
+    { 0, "command-config", "FILE", "address, TLS and login, as for `millrace consume`", NULL,
+        OPTION_TEXT, FIELD(command_config), 0, 0 },
+    { 0, "profile", "NAME", "the same with ~/.config/millrace/NAME.properties", NULL, OPTION_TEXT,
+        FIELD(profile), 0, 0 },
     { 't', "topic", "TOPIC",
         "use this topic and keep it; create it if necessary\n(default: a temporary topic)", NULL,
         OPTION_TEXT, FIELD(topic), 0, 0 },
@@ -65,8 +72,9 @@ static const struct option bench_options[] = {
     { 0, "broker-pid", "PID", "also measure the CPU time of this local process", NULL,
         OPTION_INTEGER, FIELD(broker_pid), 1, 1 << 22 },
     { 'X', "property", "KEY=VALUE",
-        "for TLS: security.protocol=ssl, ssl.ca.location,\nssl.certificate.location, "
-        "ssl.key.location,\nssl.endpoint.identification.algorithm; may be repeated",
+        "security.protocol, sasl.mechanism, sasl.username,\nsasl.password, ssl.ca.*, "
+        "ssl.certificate.*,\nssl.key.*, ssl.keystore.* or\n"
+        "ssl.endpoint.identification.algorithm, as in\nlibrdkafka; may be repeated",
         NULL, OPTION_TEXTS, FIELD(properties), 0, 0 },
     { 0, "timeout", "SECONDS", "limit for each response", "30", OPTION_INTEGER, FIELD(timeout_s), 1,
         3600 },
@@ -107,12 +115,7 @@ static bool read_mode(struct bench *bench)
 
 static bool check_cluster(struct bench *bench)
 {
-    const struct bench_settings *settings = bench->settings;
-    const char *profile = getenv("MILLRACE_PROFILE");
-    if (profile && *profile)
-        return bench_fail(
-            bench, EXIT_USAGE, "bench reads no profiles; unset MILLRACE_PROFILE, and use -b");
-    for (const char *rest = settings->bootstrap, *port; rest;) {
+    for (const char *rest = bench->bootstrap, *port; rest;) {
         size_t len = strcspn(rest, ",");
         char *address = mem_strndup(rest, len), *host = address_split(address, &port);
         bool valid = host != NULL;
@@ -185,16 +188,18 @@ static int run_bench(struct settings *base)
     struct bench_settings *settings = container_of(base, struct bench_settings, settings);
     struct bench *bench = mem_zalloc(1, sizeof(*bench));
     bench->settings = settings;
-    if (read_mode(bench) && check_cluster(bench) && check_topic(bench) && check_resources(bench) &&
-        tls_open(bench)) {
+    if (read_mode(bench) && properties_open(bench) && check_cluster(bench) && check_topic(bench) &&
+        check_resources(bench) && tls_open(bench) && sasl_open(bench)) {
         if (bench->produces && !settings->duration_s && !settings->records && !settings->bytes)
             settings->duration_s = DURATION_DEFAULT_S;
         run_checked(bench);
     }
     int code = bench->exit_code;
-    if (code)
+    if (*bench->failure)
         command_error(base, "%s", bench->failure);
+    sasl_close(bench);
     tls_close(bench);
+    properties_close(bench);
     mem_free(bench);
     return code;
 }

@@ -12,7 +12,7 @@
 #include "protocol/record.h"
 #include "tools/bench/bench.h"
 
-enum { FETCH_WAIT_MS = 500, FETCH_BYTES_MAX = 16 << 20 };
+enum { FETCH_WAIT_MS = 500, FETCH_BYTES_MAX = 16 << 20, FINAL_EPOCH = -1 };
 
 void consumer_queue(struct bench *bench, struct client *client)
 {
@@ -45,6 +45,22 @@ void consumer_queue(struct bench *bench, struct client *client)
     client->waiting_since = bench->now;
     out_done(&out);
     mem_free(topic.partitions);
+}
+
+void consumer_end_session(struct client *client)
+{
+    struct fetch_request request;
+    struct out out = { 0 };
+    if (!client->session_id)
+        return;
+    codec_defaults(&fetch_request_message, &request);
+    request.session_id = client->session_id;
+    request.session_epoch = FINAL_EPOCH;
+    call_encode(API_FETCH, client->sent++, &request, &out);
+    (void)link_queue(&client->link, bytes_of(out.data, out.len));
+    out_done(&out);
+    int error = link_send(&client->link);
+    (void)error; /* the broker removes an unused session later */
 }
 
 /* Return whether the batch has the right checksum, and as many valid records as it declares. */

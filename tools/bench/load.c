@@ -81,6 +81,7 @@ static bool open_clients(struct loop *loop)
 static void close_clients(struct bench *bench)
 {
     for (size_t i = 0; i < bench->client_count; i++) {
+        consumer_end_session(&bench->clients[i]);
         link_close(&bench->clients[i].link);
         mem_free(bench->clients[i].pending);
         mem_free(bench->clients[i].partitions);

@@ -8,7 +8,9 @@
 #include <poll.h>
 #include <strings.h>
 
+#include "broker/security/keystore.h"
 #include "protocol/base/mem.h"
+#include "tools/bench/properties.h"
 
 enum { RECORD = 16 * 1024, REASON_SIZE = 200 };
 
@@ -18,33 +20,12 @@ struct bench_tls {
     char reason[REASON_SIZE];
 };
 
-/* ---- properties ------------------------------------------------------------------------------ */
+/* ---- certificates ---------------------------------------------------------------------------- */
 
-enum property { PROTOCOL, AUTHORITIES, CERTIFICATE, KEY, NAME_CHECK, PROPERTY_COUNT };
-static const char *const property_names[PROPERTY_COUNT] = { "security.protocol", "ssl.ca.location",
-    "ssl.certificate.location", "ssl.key.location", "ssl.endpoint.identification.algorithm" };
-
-static bool read_property(struct bench *bench, const char *text, const char **values)
-{
-    size_t len = strcspn(text, "=");
-    for (size_t i = 0; text[len] && i < PROPERTY_COUNT; i++) {
-        if (bytes_equal_text(bytes_of(text, len), property_names[i])) {
-            values[i] = text + len + 1;
-            return true;
-        }
-    }
-    return bench_fail(bench, EXIT_USAGE,
-        "cannot use -X %.*s: bench supports no SASL, and only the properties that --help lists",
-        (int)len, text);
-}
-
-static bool is_one_of(struct bench *bench, const char **values, enum property property,
-    const char *one, const char *other)
-{
-    return strcasecmp(values[property], one) == 0 || strcasecmp(values[property], other) == 0 ||
-           bench_fail(bench, EXIT_USAGE, "bench supports only %s or %s for %s, not '%.40s'", one,
-               other, property_names[property], values[property]);
-}
+/* The properties that add to a store, up to NULL. Those that end with ".pem" have the text. */
+static const char *const trust_keys[] = { "ssl.ca.location", "ssl.ca.pem", NULL };
+static const char *const own_keys[] = { "ssl.keystore.location", "ssl.certificate.location",
+    "ssl.certificate.pem", "ssl.key.location", "ssl.key.pem", NULL };
 
 /* Return the reason of the first error of OpenSSL. */
 static const char *first_error(void)
@@ -55,49 +36,89 @@ static const char *first_error(void)
     return text ? text : "unknown error";
 }
 
-static bool load_files(struct bench *bench, SSL_CTX *context, const char **values)
+static bool has_any(const struct bench *bench, const char *const *keys)
 {
-    enum property failed = PROPERTY_COUNT;
-    values[KEY] = values[KEY] ? values[KEY] : values[CERTIFICATE];
-    SSL_CTX_set_default_passwd_cb_userdata(context, (char[]){ "" }); /* don't ask the terminal */
-    if (!values[AUTHORITIES])
+    while (*keys && !property(bench, *keys))
+        keys++;
+    return *keys;
+}
+
+static bool read_store(struct bench *bench, const char *const *keys, struct keystore *store)
+{
+    const struct keystore_passwords passwords = { property(bench, "ssl.keystore.password"),
+        property(bench, "ssl.key.password") };
+    struct out why = { 0 };
+    int status = 0;
+    for (; !status && *keys; keys++) {
+        const char *value = property(bench, *keys);
+        if (value)
+            status = strstr(*keys, ".pem")
+                         ? keystore_read(store, bytes_text(value), &passwords, &why)
+                         : keystore_read_file(store, value, &passwords, &why);
+        if (status)
+            (void)bench_fail(bench, EXIT_USAGE, "%s: %.*s", *keys, (int)why.len, why.data);
+    }
+    out_done(&why);
+    return !status;
+}
+
+static bool load_authorities(struct bench *bench, SSL_CTX *context)
+{
+    struct keystore store = { 0 };
+    if (!has_any(bench, trust_keys))
         (void)SSL_CTX_set_default_verify_paths(context); /* a failure shows in the handshake */
-    if (values[AUTHORITIES] && SSL_CTX_load_verify_file(context, values[AUTHORITIES]) != 1)
-        failed = AUTHORITIES;
-    else if (values[CERTIFICATE] &&
-             SSL_CTX_use_certificate_chain_file(context, values[CERTIFICATE]) != 1)
-        failed = CERTIFICATE;
-    else if (values[KEY] &&
-             SSL_CTX_use_PrivateKey_file(context, values[KEY], SSL_FILETYPE_PEM) != 1)
-        failed = KEY;
-    SSL_CTX_set_default_passwd_cb_userdata(context, NULL);
-    return failed == PROPERTY_COUNT ||
-           bench_fail(bench, EXIT_USAGE, "%s needs a PEM file without a password: %s: %s",
-               property_names[failed], values[failed], first_error());
+    bool good = read_store(bench, trust_keys, &store);
+    for (int i = 0; i < sk_X509_num(store.certificates); i++)
+        CHECK(X509_STORE_add_cert(
+            SSL_CTX_get_cert_store(context), sk_X509_value(store.certificates, i)));
+    keystore_done(&store);
+    return good;
+}
+
+static bool use_certificate(struct bench *bench, SSL_CTX *context, struct keystore *store)
+{
+    struct out why = { 0 };
+    if (!store->key)
+        return bench_fail(bench, EXIT_USAGE, "the certificate needs its key: ssl.key.location");
+    if (keystore_sort(store, &why)) {
+        (void)bench_fail(bench, EXIT_USAGE, "%.*s", (int)why.len, why.data);
+        out_done(&why);
+        return false;
+    }
+    bool good = SSL_CTX_use_certificate(context, sk_X509_value(store->certificates, 0)) == 1 &&
+                SSL_CTX_use_PrivateKey(context, store->key) == 1;
+    for (int i = 1; good && i < sk_X509_num(store->certificates); i++)
+        good = SSL_CTX_add1_chain_cert(context, sk_X509_value(store->certificates, i)) == 1;
+    return good || bench_fail(bench, EXIT_USAGE, "cannot use the certificate: %s", first_error());
+}
+
+static bool load_certificate(struct bench *bench, SSL_CTX *context)
+{
+    struct keystore store = { 0 };
+    bool good = !has_any(bench, own_keys) ||
+                (read_store(bench, own_keys, &store) && use_certificate(bench, context, &store));
+    keystore_done(&store);
+    return good;
 }
 
 bool tls_open(struct bench *bench)
 {
-    const struct texts *properties = &bench->settings->properties;
-    const char *values[PROPERTY_COUNT] = { [PROTOCOL] = "plaintext", [NAME_CHECK] = "https" };
-    for (size_t i = 0; i < properties->count; i++) {
-        if (!read_property(bench, properties->items[i], values))
-            return false;
-    }
-    if (!is_one_of(bench, values, PROTOCOL, "plaintext", "ssl") ||
-        !is_one_of(bench, values, NAME_CHECK, "https", "none"))
-        return false;
-    if (strcasecmp(values[PROTOCOL], "ssl") != 0)
-        return !(values[AUTHORITIES] || values[CERTIFICATE] || values[KEY]) ||
-               bench_fail(bench, EXIT_USAGE, "certificates need -X security.protocol=ssl");
+    const char *check = property(bench, "ssl.endpoint.identification.algorithm");
+    if (check && strcasecmp(check, "https") != 0 && strcasecmp(check, "none") != 0)
+        return bench_fail(bench, EXIT_USAGE,
+            "ssl.endpoint.identification.algorithm is https or none, not '%.40s'", check);
+    if (!properties_use_tls(bench))
+        return !(has_any(bench, trust_keys) || has_any(bench, own_keys)) ||
+               bench_fail(
+                   bench, EXIT_USAGE, "certificates need -X security.protocol=ssl or sasl_ssl");
     struct bench_tls *tls = bench->tls = mem_zalloc(1, sizeof(*tls));
-    tls->checks_name = strcasecmp(values[NAME_CHECK], "https") == 0;
+    tls->checks_name = !check || strcasecmp(check, "https") == 0;
     tls->context = SSL_CTX_new(TLS_client_method());
     CHECK(tls->context && SSL_CTX_set_min_proto_version(tls->context, TLS1_2_VERSION));
     SSL_CTX_set_verify(tls->context, SSL_VERIFY_PEER, NULL);
     (void)SSL_CTX_set_options(tls->context, SSL_OP_IGNORE_UNEXPECTED_EOF | SSL_OP_NO_RENEGOTIATION);
     (void)SSL_CTX_set_mode(tls->context, SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
-    return load_files(bench, tls->context, values);
+    return load_authorities(bench, tls->context) && load_certificate(bench, tls->context);
 }
 
 void tls_close(struct bench *bench)

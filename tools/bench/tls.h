@@ -1,13 +1,12 @@
 /*
- * tls.h - TLS for the links of `millrace bench`. Its properties have the names and the defaults of
- * librdkafka's. Records are as large as TLS allows, like those of Kafka's Java client.
+ * tls.h - TLS for the links of `millrace bench`. Records are as large as TLS allows, like those of Kafka's Java client.
  */
 #ifndef BENCH_TLS_H
 #define BENCH_TLS_H
 
 #include "tools/bench/bench.h"
 
-/* Read the options -X, and create bench->tls if they ask for TLS. */
+/* Create bench->tls if the properties ask for TLS. */
 bool tls_open(struct bench *bench) MUST_CHECK;
 void tls_close(struct bench *bench);
 

@@ -25,7 +25,7 @@ static int call_at(struct bench *bench, struct link *link, const char *address, 
 /* Connect to the first of the bootstrap addresses that answers. */
 static bool connect_control(struct bench *bench)
 {
-    const char *rest = bench->settings->bootstrap;
+    const char *rest = bench->bootstrap;
     for (;;) {
         size_t len = strcspn(rest, ",");
         mem_free(bench->control_address);
@@ -33,7 +33,7 @@ static bool connect_control(struct bench *bench)
         int error = call_connect(bench, &bench->control, bench->control_address);
         if (!error)
             return true;
-        if (error == -EINTR || !rest[len])
+        if (error == -EINTR || error == -ENOKEY || !rest[len])
             return bench_fail_link(bench, bench->control_address, error);
         rest += len + 1;
     }

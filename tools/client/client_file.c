@@ -86,6 +86,17 @@ int client_file_read(
     return code;
 }
 
+void client_file_print_warnings(const struct settings *settings, const struct client_file *file)
+{
+    if (file->properties.ignored.len)
+        command_error(settings, "%s: these keys have no effect here: %.*s", file->path,
+            (int)file->properties.ignored.len, (const char *)file->properties.ignored.data);
+    if (file->properties.secret && file->readable_by_others)
+        command_error(settings,
+            "%s has a password, and other users can read it; this corrects it: chmod 600 '%s'",
+            file->path, file->path);
+}
+
 void client_file_done(struct client_file *file)
 {
     mem_free(file->path);

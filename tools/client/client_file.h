@@ -19,6 +19,8 @@ struct client_file {
  * EXIT_USAGE after printing an error message. The caller always calls client_file_done. */
 int client_file_read(const struct settings *settings, const char *path, const char *profile,
     struct client_file *ret) MUST_CHECK;
+/* Print the keys that have no effect, and warn if other users can read a password. */
+void client_file_print_warnings(const struct settings *settings, const struct client_file *file);
 void client_file_done(struct client_file *file);
 
 #endif

@@ -167,20 +167,6 @@ static int set_file(struct session *session, rd_kafka_conf_t *conf)
     return code;
 }
 
-static void print_file_warnings(const struct session *session)
-{
-    const struct client_file *file = &session->file;
-    const struct settings *settings = &session->common->settings;
-
-    if (file->properties.ignored.len)
-        command_error(settings, "%s: these keys have no effect here: %.*s", file->path,
-            (int)file->properties.ignored.len, (const char *)file->properties.ignored.data);
-    if (file->properties.secret && file->readable_by_others)
-        command_error(settings,
-            "%s has a password, and other users can read it; this corrects it: chmod 600 '%s'",
-            file->path, file->path);
-}
-
 rd_kafka_conf_t *session_conf(struct session *session, const struct common *common)
 {
     rd_kafka_conf_t *conf = rd_kafka_conf_new();
@@ -234,7 +220,7 @@ int session_open(struct session *session, rd_kafka_type_t type, rd_kafka_conf_t 
         return code;
     }
     if (!session->no_warnings)
-        print_file_warnings(session);
+        client_file_print_warnings(&session->common->settings, &session->file);
     session->rk = rd_kafka_new(type, conf, text, sizeof(text));
     if (session->rk)
         return EXIT_DONE;

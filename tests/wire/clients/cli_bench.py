@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """`millrace bench` against a broker: its counts, its latencies, its errors and its temporary topic."""
 
+import base64
 import json
 import os
 import pathlib
@@ -9,6 +10,7 @@ import signal
 import socket
 import subprocess
 import sys
+import tempfile
 import threading
 import time
 import types
@@ -17,6 +19,7 @@ import typing
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 import certificates
 import harness
+import messages
 
 Result = dict[str, typing.Any]
 
@@ -176,11 +179,85 @@ def test_over_tls() -> None:
             assert result["consumed"]["records"] == int(load.split()[1]), result
             assert result["consumed"]["checksum"] == result["produced"]["checksum"], result
         bench(f"-n 1 {both} -X ssl.endpoint.identification.algorithm=none", by_name)
+        place.openssl("pkcs12", "-export", "-in", place / "client.pem", "-out", place / "p12",
+                      "-passout", "pass:secret")
+        bench(f"-n 1 {trust} -X ssl.keystore.location={place / 'p12'} -X ssl.keystore.password=secret", secure)
         assert "hostname mismatch" in failure(f"-n 1 {both}", 1, by_name)[1]
         assert "certificate" in failure(f"-n 1 {both} -X ssl.ca.location={place / 'other.pem'}", 1, secure)[1]
         assert str(broker.tls) in failure(f"-n 1 {trust}", 1, secure)[1]
         assert "security.protocol" in failure("-n 1", 1, secure)[1]
         assert "security.protocol" in failure(f"-n 1 {both}", 1, broker)[1]
+
+
+def login(mechanism: str, user: str, password: str) -> str:
+    return (f"-X security.protocol=sasl_plaintext -X sasl.mechanism={mechanism} -X sasl.username={user} "
+            f"-X sasl.password={password}")
+
+
+def test_logs_in() -> None:
+    port = harness.free_port()
+    module = "org.apache.kafka.common.security.plain.PlainLoginModule required"
+    with harness.Broker({"listeners": f"SASL_PLAINTEXT://127.0.0.1:{port}",
+                         "sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-256",
+                         "listener.name.sasl_plaintext.plain.sasl.jaas.config": f'{module} user_ada="secret";'},
+                        port=port) as broker:
+        harness.millrace("users", "create", "a,=b", "--mechanism", "SCRAM-SHA-256",
+                         env={"MILLRACE_SOCKET": str(broker.data / "control.sock"), "MILLRACE_PASSWORD": "secret"})
+        for mechanism, user in (("PLAIN", "ada"), ("SCRAM-SHA-256", "a,=b")):
+            result = bench(f"both -n 300 --connections 3 {login(mechanism, user, 'secret')}", broker)
+            assert result["consumed"]["records"] == 300, result
+            assert "Authentication failed" in failure(f"-n 1 {login(mechanism, user, 'wrong')}", 1, broker)[1]
+        assert "mechanism" in failure(f"-n 1 {login('SCRAM-SHA-512', 'ada', 'secret')}", 1, broker)[1]
+        assert "security.protocol" in failure("-n 1", 1, broker)[1]
+        with tempfile.NamedTemporaryFile("w") as file:
+            file.write(f"bootstrap.servers=127.0.0.1:{port}, 127.0.0.1:{port}\r\nsecurity.protocol=SASL_PLAINTEXT\r\n"
+                       f'sasl.mechanism=PLAIN\r\nsasl.jaas.config={module} username="ada" password="secret";\r\n'
+                       "linger.ms=5\r\n")
+            file.flush()
+            done = harness.millrace("bench", "-n", 1, "--command-config", file.name)
+            assert b"no effect here: linger.ms\n" in done.stderr, done.stderr
+    assert "has no SASL" in failure(f"-n 1 {login('PLAIN', 'ada', 'secret')}", 1)[1]
+
+
+def serve_scram(listener: socket.socket, challenge: str) -> None:
+    """Accept any proof of one client, without knowing its password. NONCE in the challenge is the client's."""
+    apis = messages.Apis()
+    with listener.accept()[0] as connection:
+        for api, version in (("ApiVersions", 0), ("SaslHandshake", 1), *[("SaslAuthenticate", 1)] * 2):
+            size = connection.recv(4, socket.MSG_WAITALL)
+            if not size:
+                return
+            nonce = harness.receive_exactly(connection, int.from_bytes(size, "big")).decode("latin-1").split(",r=")[-1]
+            text = "v=" + base64.b64encode(bytes(32)).decode() if ",p=" in nonce else challenge.replace("NONCE", nonce)
+            fields = {"AuthBytes": text} if api == "SaslAuthenticate" else {}
+            body = bytes(4) + messages.encode(apis.by_name[api].response, version, fields)
+            connection.sendall(len(body).to_bytes(4, "big") + body)
+
+
+def test_verifies_the_broker_in_a_login() -> None:
+    for challenge, text in (("r=NONCEx,s=c2FsdA==,i=4096", "did not prove"), ("r=other,s=c2FsdA==,i=4096", "invalid"),
+                            ("r=NONCEx,s=c2FsdA==,i=1", "invalid"), ("r=NONCEx,s=c2FsdA==,i=99999999999", "invalid"),
+                            (f"r=NONCEx,s={'A' * 400},i=4096", "invalid"), ("", "invalid")):
+        with socket.create_server(("127.0.0.1", 0)) as listener:
+            thread = threading.Thread(target=serve_scram, args=(listener, challenge), daemon=True)
+            thread.start()
+            server = types.SimpleNamespace(bootstrap=f"127.0.0.1:{listener.getsockname()[1]}")
+            assert text in failure(f"-n 1 {login('SCRAM-SHA-256', 'ada', 'secret')}", 1, server)[1], challenge
+            thread.join()
+
+
+def test_ends_its_fetch_session() -> None:
+    apis = messages.Apis()
+    request = apis.request("Fetch", 11, {"SessionEpoch": 0, "Topics": [{"Topic": "t", "Partitions": [{}]}]})
+
+    def gets_a_session() -> bool:
+        with socket.create_connection((broker.host, broker.port), timeout=harness.WAIT_S) as connection:
+            connection.sendall(request)
+            size = int.from_bytes(harness.receive_exactly(connection, 4), "big")
+            return bool(apis.answer("Fetch", 11, harness.receive_exactly(connection, size))["SessionId"])
+    with harness.Broker({"max.incremental.fetch.session.cache.slots": 1}) as broker:
+        bench("both -t t -n 1000", broker)
+        harness.wait_until(gets_a_session, what="room for a session")
 
 
 def test_raises_the_limit_of_open_files() -> None:
@@ -205,10 +282,13 @@ def test_shows_a_live_line_and_tables() -> None:
 def test_refuses_wrong_options() -> None:
     for words, text in (("fast", "produce, consume or both"), ("consume", "--topic"), ("--acks 2", "0, 1 or all"),
                         ("-s 15", "from 16"), ("--connections 50001", "to 50000"), ("-n 1 -d 1", "only one"),
-                        ("-c retention.ms", "KEY=VALUE"), ("-X security.protocol=sasl_ssl", "plaintext or ssl"),
+                        ("-c retention.ms", "KEY=VALUE"), ("-X security.protocol=tls", "or sasl_ssl"),
+                        ("-X security.protocol=sasl_ssl -X sasl.mechanisms=GSSAPI", "SCRAM-SHA-256"),
+                        ("-X security.protocol=sasl_ssl -X sasl.mechanism=PLAIN", "sasl.username"),
+                        ("-X linger.ms=5", "linger.ms"), ("--command-config /missing", "/missing: No such file"),
                         ("-X ssl.ca.location=x", "security.protocol=ssl"),
                         ("-X security.protocol=SSL -X ssl.ca.location=/missing", "/missing: No such file"),
-                        ("-X sasl.mechanism=PLAIN", "sasl.mechanism"), ("consume -t x -r 5", "--rate"),
+                        ("-X sasl.mechanism=PLAIN", "sasl_plaintext"), ("consume -t x -r 5", "--rate"),
                         ("--connections 5000 --in-flight 10000", "at most"), ("--verify", "--json"),
                         ("--broker-pid 4194304", "no process")):
         out, err = failure(words, 2)

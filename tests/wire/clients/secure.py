@@ -115,6 +115,14 @@ def test_from_an_empty_directory():
         broker.stop()
 
 
+def test_bench_reads_both_client_files():
+    with Secure() as secure:
+        secure.first()
+        for words in ((), ("--command-config", secure.path / "librdkafka.properties")):
+            done = secure.run("bench", "both", "-n", 100, "--connections", 2, *words)
+            assert b"consumed" in done.stdout and not done.stderr, done.stderr
+
+
 def test_a_new_user_gets_only_the_rights_that_were_given():
     with Secure() as broker:
         broker.first()
