@@ -1,5 +1,6 @@
 /*
- * tls.h - TLS for the links of `millrace bench`. Records are as large as TLS allows, like those of Kafka's Java client.
+ * tls.h - TLS for the links of `millrace bench`. Records are as large as TLS allows, like those of
+ * Kafka's Java client.
  */
 #ifndef BENCH_TLS_H
 #define BENCH_TLS_H

@@ -82,13 +82,21 @@ struct connection *connections_at(struct connections *connections, struct bytes 
     return connection;
 }
 
+/* Return the leader of a partition, or -1. The search begins where a sorted list has it. */
+static int32_t leader_id(const struct rd_kafka_metadata_topic *topic, int32_t partition)
+{
+    for (int i = 0; i < topic->partition_cnt; i++) {
+        size_t at = ((size_t)partition + (size_t)i) % (size_t)topic->partition_cnt;
+        if (topic->partitions[at].id == partition)
+            return topic->partitions[at].leader;
+    }
+    return -1;
+}
+
 struct connection *connections_leader(
     struct connections *connections, const struct rd_kafka_metadata *metadata, int32_t partition)
 {
-    const struct rd_kafka_metadata_topic *topic = &metadata->topics[0];
-    int32_t id = -1;
-    for (int i = 0; i < topic->partition_cnt; i++)
-        id = topic->partitions[i].id == partition ? topic->partitions[i].leader : id;
+    int32_t id = leader_id(&metadata->topics[0], partition);
     for (int i = 0; id >= 0 && i < metadata->broker_cnt; i++) {
         const struct rd_kafka_metadata_broker *broker = &metadata->brokers[i];
         if (broker->id == id)

@@ -209,7 +209,7 @@ int coordinator_enroll(struct own_producer *producer)
                 (struct add_partitions_to_txn_request_topic){ bytes_text(partition->topic), next };
         topics[count - 1].partitions_count++;
         *next++ = partition->index;
-        partition->enrolled = producer->begun = true;
+        partition->enrolled = true;
     }
     const struct add_partitions_to_txn_request request = {
         .v3_and_below_transactional_id = bytes_text(producer->transactional_id),
@@ -291,16 +291,25 @@ int coordinator_commit(struct own_producer *producer)
     int r = run_call(producer, &call);
     if (r)
         return r;
-    producer->begun = false;
     for (size_t i = 0; i < producer->partition_count; i++)
         producer->partitions[i].enrolled = false;
     return 0;
+}
+
+/* Return whether the coordinator may have an open transaction with records. */
+static bool has_enrolled(const struct own_producer *producer)
+{
+    for (size_t i = 0; i < producer->partition_count; i++) {
+        if (producer->partitions[i].enrolled)
+            return true;
+    }
+    return false;
 }
 
 void coordinator_abort(struct own_producer *producer)
 {
     const struct end_txn_request request = end_request(producer, false);
     struct call call = { .key = API_END_TXN, .request = &request };
-    if (producer->begun)
+    if (has_enrolled(producer))
         (void)try_call(producer, clock_after_ms(job_now_ns(), WORKER_CALL_MS), &call);
 }

@@ -32,7 +32,6 @@ struct own_producer {
     unsigned searches;                                  /* for a coordinator */
     char *transactional_id;
     int32_t transaction_timeout_ms;
-    bool begun; /* the coordinator may have an open transaction */
     struct outbox_format format;
     struct own_partition *partitions; /* ordered by target and index */
     size_t partition_count;
