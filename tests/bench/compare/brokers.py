@@ -192,7 +192,7 @@ def cell_text(values: list[float]) -> str:
 
 def lead_text(title: str, ours: list[float], theirs: list[float]) -> str:
     """Return how many times better Millrace is; in bold if it is worse."""
-    if not ours or not theirs or title.endswith("growth"):
+    if not ours or not theirs or title.endswith(("growth", "%")):
         return ""
     ratio = statistics.median(theirs) / statistics.median(ours)
     lead = 1 / ratio if title.endswith("/s") else ratio
@@ -280,9 +280,11 @@ def latency(side: Side, chosen: argparse.Namespace, durability: str, housekeepin
     batch_size = 61 + chosen.batch * 1019  # the header, and records of at most this size
     with side.topic(24, side.durability(durability) + (HOUSEKEEPING if housekeeping else [])) as topic:
         settle(chosen.rate * (warm_up_s + chosen.latency_s) // 1000)
+        before = floor.processor_times()
         result = side.bench(topic, f"both -r {chosen.rate} --batch-size {batch_size} --connections 50 --verify "
                                    f"--warm-up {warm_up_s} -d {chosen.latency_s} --interval {interval_s}"
                                    + (" --keys 5000" if housekeeping else ""), warm_up_s + chosen.latency_s)
+        stolen, total = (now - then for now, then in zip(floor.processor_times(), before))
         if housekeeping:
             check_housekeeping(side, topic)
     if result["end_to_end_ms"]["p50"] > OVERLOADED_MS:
@@ -292,6 +294,7 @@ def latency(side: Side, chosen: argparse.Namespace, durability: str, housekeepin
              if one["end_to_end_ms"] and one["seconds"] > interval_s / 2]
     print(f"p99.9 of each {interval_s} s, in ms:", *map(number_text, tails), file=sys.stderr)
     figures = {f"{name}, ms": result["end_to_end_ms"][name] for name in ("p50", "p99", "p99.9")}
+    figures["time taken by the host, %"] = 100 * stolen / total
     if housekeeping and len(tails) > 1:
         half = len(tails) // 2
         figures[f"p99.9 of the worst {interval_s} s, ms"] = max(tails)

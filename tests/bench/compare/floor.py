@@ -19,6 +19,12 @@ PIECE = 1 << 20
 SLEEPS, SLEEP_S = 5000, 0.001
 
 
+def processor_times() -> tuple[int, int]:
+    """Return the ticks in which the host of a virtual machine ran something else (steal time), and all ticks."""
+    ticks = [int(word) for word in pathlib.Path("/proc/stat").read_text().split()[1:9]]
+    return ticks[7], sum(ticks)
+
+
 def receive(connection: socket.socket, size: int, keep: typing.Callable[[memoryview], object]) -> None:
     piece = memoryview(bytearray(PIECE))
     flags = 0 if isinstance(connection, ssl.SSLSocket) else socket.MSG_WAITALL
