@@ -97,7 +97,12 @@ bool file_cache_make_room(struct file_cache *cache)
     if (cache->opening >= cache->files_max)
         return false;
     uint32_t others = cache->files_max - cache->opening - 1;
-    cache_close_files(cache, others);
+    if (cache->files > others) {
+        const struct segment *oldest =
+            list_entry(list_first(&cache->open), struct segment, open_link);
+        if (oldest->sealed || ++cache->misses % FILE_CACHE_ADMITS == 0)
+            cache_close_files(cache, others);
+    }
     return cache->files <= others;
 }
 

@@ -9,7 +9,8 @@
  *
  * A consumer of many partitions reads their files in a cycle. If the cache can't hold them all,
  * closing the least recently used file would always close the next one to be read. So a full cache
- * keeps only one in FILE_CACHE_ADMITS of the files that readers open.
+ * keeps only one in FILE_CACHE_ADMITS of the files that readers open. The same holds for writers,
+ * unless the least recently used segment is sealed.
  */
 #ifndef STORAGE_SEGMENT_FILE_CACHE_H
 #define STORAGE_SEGMENT_FILE_CACHE_H
@@ -34,7 +35,7 @@ struct file_cache {
     const struct disk_table *disk;
     uint32_t files, files_max;
     uint32_t opening; /* number of files that running jobs are opening for the cache */
-    uint32_t misses;  /* number of files that readers have opened while the cache was full */
+    uint32_t misses;  /* number of files that were opened while the cache was full */
     size_t index_bytes, index_bytes_max;
 };
 
@@ -53,8 +54,8 @@ void file_cache_remove(struct file_cache *cache, struct segment *segment);
 /* Close files and free indexes until the cache is within its limits, or until nothing more can be
  * freed. */
 void file_cache_evict(struct file_cache *cache);
-/* Return whether a writer may open one more file for the cache. A full cache closes a file for it,
- * if it can. */
+/* Return whether a writer may open one more file for the cache. A full cache may close a file
+ * for it. */
 bool file_cache_make_room(struct file_cache *cache);
 /* Add a batch to the segment's index. */
 void file_cache_index_batch(

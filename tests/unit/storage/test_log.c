@@ -136,30 +136,41 @@ TEST(log, limits_its_open_files)
     storage_test_end(&test);
 }
 
-TEST(log, closes_a_synced_file_to_keep_a_new_one_open)
+/* Fill the cache with synced files of another topic, which has `bytes` in each partition. Return
+ * how often write-back then opens the file of a new segment. */
+static int opens_with_a_full_cache(int32_t partitions, size_t bytes)
 {
     enum { OPEN = 3 };
     struct storage_test test;
+    int opens = 0;
     storage_test_setup(&test);
     test.config.segment_files_max = OPEN;
     test.config.checkpoint_ms = 60000;
     storage_test_open(&test);
-    struct topic *topic = storage_test_create(&test, "t", OPEN + 1, NULL, NULL);
-    for (int32_t i = 0; i < OPEN; i++)
-        cr_assert_eq(storage_test_append(&test, topic->logs[i], 5, 1), 0);
+    struct topic *old = storage_test_create(&test, "old", partitions, NULL, NULL);
+    struct log *log = storage_test_topic(&test, "t", 1);
+    for (int32_t i = 0; i < partitions; i++)
+        storage_test_fill(&test, old->logs[i], bytes);
     uint64_t checkpoints = storage_stats(test.storage).checkpoints;
     while (storage_stats(test.storage).checkpoints == checkpoints)
         storage_test_pass(&test, 10000);
-    for (int round = 0; round < 3; round++) {
-        uint64_t opens = test.platform.calls[CALL_OPEN];
-        cr_assert_eq(storage_test_append(&test, topic->logs[OPEN], 5, 1), 0);
+    cr_assert_eq(test.storage->file_cache.files, OPEN);
+    for (int round = 0; round < FILE_CACHE_ADMITS + 2; round++) {
+        opens += !log_active_segment(log) || !log_active_segment(log)->file;
+        cr_assert_eq(storage_test_append(&test, log, 5, 1), 0);
         write_back(&test);
-        cr_assert(round == 0 || test.platform.calls[CALL_OPEN] == opens);
         cr_assert_eq(test.storage->file_cache.files, OPEN);
     }
-    for (int32_t i = 0; i <= OPEN; i++)
-        storage_test_check(&test, topic->logs[i]);
+    storage_test_check(&test, log);
+    storage_test_check(&test, old->logs[0]);
     storage_test_end(&test);
+    return opens;
+}
+
+TEST(log, closes_a_synced_file_to_keep_a_new_one_open)
+{
+    cr_assert_eq(opens_with_a_full_cache(1, 400 * 1024), 1, "the other segments are sealed");
+    cr_assert_eq(opens_with_a_full_cache(3, 100), FILE_CACHE_ADMITS, "they are active");
 }
 
 TEST(log, reading_more_files_than_the_cache_holds_keeps_most_of_them_open)
