@@ -10,8 +10,9 @@ the defaults, except exactly-once processing.
 `filter`, `join`, `sessions`, `count` and `trending` process JSON records that both brokers have stored. In each round,
 Millrace runs the job, then Kafka Streams does. The first round warms up and does not count, but the program compares
 its results. The figures are medians. CPU is user plus system time of the application (the worker process, or the JVM
-with Kafka Streams) and of the broker, without the first tenth of the records, and without the JVMs' JIT compilers: they
-use most of the CPU in the first minute, and none in a long run. Memory is what the processes use at the end (PSS).
+with Kafka Streams) and of the broker. For Kafka Streams it is without the first tenth of the records, and without the
+JVMs' JIT compilers: they use most of the CPU in the first minute, and none in a long run. All of Millrace's CPU counts,
+because its committed progress lags too far to leave out a tenth. Memory is what the processes use at the end (PSS).
 
     live     the time from the acknowledgement of a record to its visible result, with 50,000 records per second; and
              the time until a consumer has the record itself, which shows the part of the client and of the machine
@@ -21,9 +22,8 @@ use most of the CPU in the first minute, and none in a long run. Memory is what 
              known
 
 With --cluster, `millrace process run -b` takes the place of the Millrace broker: it runs the jobs over stored records
-against the same Apache Kafka as Kafka Streams. All its CPU counts, from the start of the process, because its committed
-offsets lag too far to leave out a tenth. There is one more job, `words`: a word count through an internal topic. Its
-records are the lines and the words.
+against the same Apache Kafka as Kafka Streams. There is one more job, `words`: a word count through an internal topic.
+Its records are the lines and the words.
 
 The defaults keep a run short. More records (--records 1000000) give steadier figures, and warm up the JVMs better.
 """
@@ -149,7 +149,7 @@ def compare_job(sides: list[Side], job: str, rounds: int, skip: int) -> None:
         for side, row in zip(sides, runs):
             name = f"{job}-{number}-{type(side).__name__}"
             row.append(run_job(side, job, name, "lines" if job == "words" else "clicks",
-                               0 if isinstance(side, Runner) else skip))
+                               skip if isinstance(side, KafkaStreams) else 0))
             side.stop(name)
             if number == 0:
                 found.append(results(side, job, name))
