@@ -223,7 +223,7 @@ static void open_input(struct socket_tls *tls)
 {
     tls->input = BIO_new(BIO_s_mem());
     CHECK(tls->input);
-    SSL_set0_rbio(tls->session, tls->input);
+    tls_records_replace_input(tls->session, tls->input);
     (void)SSL_set_mode(tls->session, SSL_MODE_AUTO_RETRY);
     set_input(tls, NULL, 0);
     if (!tls->owner->tls_input)

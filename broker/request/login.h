@@ -4,7 +4,8 @@
  * On a listener with SASL, a new connection may only ask for the API versions and log in
  * (broker/authentication). Any other request closes the connection. Until the login has succeeded,
  * its frames have at most LOGIN_FRAME_MAX bytes, it may send LOGIN_REQUESTS_MAX requests, and it
- * has connections.login.max.ms. So it takes at most LOGIN_MEMORY_MAX bytes of memory.
+ * has connections.login.max.ms. So it takes at most LOGIN_MEMORY_MAX bytes of memory. A third of
+ * that is for unsent responses; a socket takes these at once, which leaves room for TLS.
  */
 #ifndef BROKER_REQUEST_LOGIN_H
 #define BROKER_REQUEST_LOGIN_H

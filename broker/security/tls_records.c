@@ -91,3 +91,9 @@ void tls_records_set_socket(SSL *session, int fd)
     BIO_set_callback_arg(SSL_get_rbio(session), (char *)session);
     BIO_set_callback_ex(SSL_get_rbio(session), delay_unfinished_record);
 }
+
+void tls_records_replace_input(SSL *session, BIO *input)
+{
+    set_low_water(SSL_get_rfd(session), 1);
+    SSL_set0_rbio(session, input);
+}

@@ -24,9 +24,10 @@ enum {
  * long. OpenSSL would allocate up to 170 KiB for one. */
 bool tls_hello_is_acceptable(struct bytes start);
 
-/* Let a session use a non-blocking TCP socket, and read only whole records from it. That ends when
- * the session gets another BIO for reading. The handshake fails if the client repeats its
- * ClientHello, as TLS 1.3 can ask, and that is not acceptable. */
+/* Let a session use a non-blocking TCP socket, and read only whole records from it. The handshake
+ * fails if the client repeats its ClientHello, as TLS 1.3 can ask, and that is not acceptable. */
 void tls_records_set_socket(SSL *session, int fd);
+/* Let the session read from `input` instead, which it takes over, and remove the socket's mark. */
+void tls_records_replace_input(SSL *session, BIO *input);
 
 #endif

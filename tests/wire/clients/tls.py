@@ -180,13 +180,37 @@ def test_records_in_pieces():
                     assert int.from_bytes(each.answer(size)[:4], "big") == one
 
 
+def broker_with_login(place):
+    jaas = 'org.apache.kafka.common.security.plain.PlainLoginModule required user_ada="secret";'
+    return place.broker(**{"listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,SSL:SASL_SSL",
+                           "sasl.enabled.mechanisms": "PLAIN", "listener.name.ssl.plain.sasl.jaas.config": jaas})
+
+
+def test_memory_before_the_login():
+    """Each client has a long first message, unread responses, an unfinished request and an unfinished record."""
+    count = 300
+    with Place() as place, broker_with_login(place) as broker:
+        context = place.context()
+        context.set_alpn_protocols(["a" * 199] * 16)
+        assert is_served(broker, context) is True
+        before, clients = broker.status_kib("VmRSS"), []
+        for _ in range(count):
+            each = Pieces(broker, context)
+            each.write(APIS.request("ApiVersions", 0, {}) * 15 + (32764).to_bytes(4, "big") + bytes(32000), 16384)
+            each.write(bytes(16384), 16384)
+            each.send(len(each.left) - 1)
+            clients.append(each)
+        assert is_served(broker, context) is True
+        grown = broker.status_kib("VmRSS") - before
+        print(f"# {grown / count:.0f} KiB for each client")
+        assert harness.is_sanitized() or grown < count * 64, f"{grown} KiB for {count} clients"
+        for each in clients:
+            each.socket.close()
+
+
 def test_a_login_with_records_in_pieces():
     """The broker waits for the rest of a record without using the processor, and loses no byte at the login."""
-    jaas = 'org.apache.kafka.common.security.plain.PlainLoginModule required user_ada="secret";'
-    settings = {"listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,SSL:SASL_SSL",
-                "sasl.enabled.mechanisms": "PLAIN",
-                "listener.name.ssl.plain.sasl.jaas.config": jaas}
-    with Place() as place, place.broker(**settings) as broker:
+    with Place() as place, broker_with_login(place) as broker:
         for password, record_size in (("secret", 16384), ("secret", 30), ("wrong", 16384)):
             each = Pieces(broker, place.context())
             each.write(APIS.request("SaslHandshake", 1, {"Mechanism": "PLAIN"}) +
