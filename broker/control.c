@@ -16,6 +16,7 @@
 #include "broker/request/client_log.h"
 #include "broker/server.h"
 #include "protocol/base/mem.h"
+#include "protocol/base/url_passwords.h"
 
 enum {
     PATH_MAX_LEN = 2048,
@@ -97,7 +98,7 @@ json_t *control_error(const char *format, ...)
     va_start(args, format);
     (void)vsnprintf(text, sizeof(text), format, args);
     va_end(args);
-    json_t *string = json_string(text); /* NULL if the text is not UTF-8 */
+    json_t *string = json_string(url_passwords_hide(text)); /* NULL if it is not UTF-8 */
     return json_pack("{s:o}", "error", string ? string : json_string("an error"));
 }
 

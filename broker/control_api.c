@@ -6,9 +6,9 @@
 #include "broker/control.h"
 #include "broker/metrics_json.h"
 #include "broker/request/request.h"
-#include "broker/sql/declaration.h"
 #include "processors/processors.h"
 #include "protocol/base/mem.h"
+#include "protocol/base/url_passwords.h"
 
 static json_t *listeners_as_json(const struct listeners *listeners)
 {
@@ -131,7 +131,8 @@ static json_t *config_as_json(const struct processors_info *info)
     for (size_t i = 0; i < info->config_count; i++) {
         const char *key = info->config[i].key;
         bool secret = strcasestr(key, "password") || strcasestr(key, "secret");
-        char *shown = secret ? mem_strdup("***") : declaration_show(info->config[i].value);
+        char *shown =
+            secret ? mem_strdup("***") : url_passwords_hide(mem_strdup(info->config[i].value));
         (void)json_object_set_new(object, key, text_as_json(shown));
         mem_free(shown);
     }

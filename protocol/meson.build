@@ -12,6 +12,7 @@ protocol_sources = files(
   'base/scope.c',
   'base/thread.c',
   'base/tree.c',
+  'base/url_passwords.c',
   'batch.c',
   'codec.c',
   'compress.c',

@@ -20,6 +20,7 @@
 
 #include "broker/config/config_table.h"
 #include "protocol/base/mem.h"
+#include "protocol/base/url_passwords.h"
 #include "storage/platform/platform.h"
 
 static const int64_t MS_PER_MINUTE = 60000, MS_PER_HOUR = 3600000;
@@ -106,10 +107,10 @@ void config_error(struct config_report *report, const char *where, const char *k
     va_start(args, format);
     (void)vsnprintf(why, sizeof(why), format, args);
     va_end(args);
-    if (value)
-        out_printf(&report->errors, "%s: %s=%.200s: %s\n", where, key, value, why);
-    else
-        out_printf(&report->errors, "%s: %s: %s\n", where, key, why);
+    char *shown = value ? url_passwords_hide(mem_strdup(value)) : NULL;
+    out_printf(&report->errors, "%s: %s%s%.200s: %s\n", where, key, shown ? "=" : "",
+        shown ? shown : "", url_passwords_hide(why));
+    mem_free(shown);
 }
 
 /* ---- create and free ------------------------------------------------------------------------ */

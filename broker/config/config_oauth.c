@@ -78,7 +78,8 @@ static void oauth_set_keys(
             listener->name);
     if (!oauth->keys_path && strncasecmp(given.text, "http://", strlen("http://")) != 0 &&
         strncasecmp(given.text, "https://", strlen("https://")) != 0)
-        config_error(report, given.where, given.key, given.text,
+        /* Without a scheme, config_error would not find a password. */
+        config_error(report, given.where, given.key, strchr(given.text, '@') ? NULL : given.text,
             "expected https://HOST/PATH, http://HOST/PATH or file:///PATH");
 }
 

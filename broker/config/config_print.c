@@ -3,6 +3,8 @@
 
 #include "broker/config/config_table.h"
 #include "broker/config/properties.h"
+#include "protocol/base/mem.h"
+#include "protocol/base/url_passwords.h"
 
 static const char *config_effect_text(const struct config_key *key)
 {
@@ -14,23 +16,30 @@ static const char *config_effect_text(const struct config_key *key)
     return "refused";
 }
 
+/* Append KEY=VALUE without a newline. It is a comment if it is idle or a secret is left out. */
+static void config_print_line(
+    const struct config_key *key, const char *name, const char *value, bool idle, struct out *out)
+{
+    bool hidden = value && key && config_key_sensitive(key);
+    char *shown = url_passwords_hide(mem_strdup(hidden ? "(hidden)" : value ? value : ""));
+    hidden = hidden || (value && strcmp(shown, value) != 0);
+    out_printf(out, "%s%s=", idle || hidden ? "# " : "", name);
+    properties_put_value(out, shown);
+    mem_free(shown);
+}
+
 static void config_print_key(
     const struct broker_config *config, const struct config_key *key, struct out *out)
 {
     static const char *const sources[] = { "default", "file", "environment", "--set" };
     enum config_source source;
     const char *value = broker_config_value(config, key, &source);
-    bool hidden = value && config_key_sensitive(key);
     /* A line is idle if the configuration would be the same without it. Idle lines are printed as
      * comments. */
     bool idle = !value || (source == CONFIG_FROM_DEFAULT &&
                               (!*value || config_key_effect(key) == CONFIG_WITHOUT_EFFECT));
 
-    out_printf(out, "%s%s=", idle || hidden ? "# " : "", key->name);
-    if (hidden)
-        out_text(out, "(hidden)");
-    else if (value)
-        properties_put_value(out, value);
+    config_print_line(key, key->name, value, idle, out);
     out_printf(out, "\n#     %s, %s%s. %s\n", sources[source], config_effect_text(key),
         config_key_dynamic(key) ? ", may be changed at run time" : "", key->doc);
 }
@@ -46,12 +55,7 @@ void broker_config_print(const struct broker_config *config, struct out *out)
         if (!extra->used)
             continue;
         const struct config_key *key = config_key_of_listener(bytes_text(extra->name));
-        bool hidden = key && config_key_sensitive(key);
-        out_printf(out, "%s%s=", hidden ? "# " : "", extra->name);
-        if (hidden)
-            out_text(out, "(hidden)");
-        else
-            properties_put_value(out, extra->text);
+        config_print_line(key, extra->name, extra->text, false, out);
         out_printf(out, "\n#     %s, supported.\n", extra->where);
     }
 }

@@ -1,8 +1,6 @@
 /* declaration.c - see declaration.h. */
 #include "broker/sql/declaration.h"
 
-#include <ctype.h>
-
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/relation.h"
 #include "protocol/base/mem.h"
@@ -66,33 +64,4 @@ char *declaration_rename(const char *text, const char *name, const char *topic)
     out_done(&out);
     arena_done(&arena);
     return result;
-}
-
-/* Return the '@' after the user and the password of a URL, or NULL if it has none. `text`: what
- * follows "://", in a string of SQL, where two quotation marks stand for one. */
-static const char *find_user_end(const char *text)
-{
-    const char *end = NULL;
-    for (; *text && !isspace((unsigned char)*text); text++) {
-        if (*text == '\'' && *++text != '\'')
-            break;
-        if (*text == '@')
-            end = text;
-    }
-    return end;
-}
-
-char *declaration_show(const char *text)
-{
-    struct out shown = { 0 };
-    for (const char *url; (url = strstr(text, "://"));) {
-        const char *end = find_user_end(url + 3);
-        out_bytes(&shown, text, (size_t)(url + 3 - text));
-        if (end)
-            out_text(&shown, "***");
-        text = end ? end : url + 3;
-    }
-    out_text(&shown, text);
-    out_bytes(&shown, "", 1);
-    return (char *)shown.data;
 }

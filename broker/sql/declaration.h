@@ -10,8 +10,5 @@ char *declaration_topic(const char *text);
 /* Return a valid CREATE statement with another name, and with this topic. The caller frees it with
  * mem_free. */
 char *declaration_rename(const char *text, const char *name, const char *topic);
-/* Return the text of a statement as people may see it: "***" is in the place of the user and the
- * password in the URL of a schema registry. The caller frees it with mem_free. */
-char *declaration_show(const char *text);
 
 #endif

@@ -1,13 +1,13 @@
 /* describe.c - executes DESCRIBE and EXPLAIN. See service.h. */
 #include "processors/sql/live/describe.h"
 
-#include "broker/sql/declaration.h"
 #include "broker/sql/operation.h"
 #include "broker/sql/replace.h"
 #include "processors/sql/explain.h"
 #include "processors/sql/formats/json.h"
 #include "processors/sql/language/parse.h"
 #include "protocol/base/mem.h"
+#include "protocol/base/url_passwords.h"
 
 /* Respond with rows and a message for people. */
 static void respond(
@@ -64,7 +64,7 @@ void sql_describe_statement(
 {
     struct catalog_entry entry;
     if (!statement->topic.data && catalog_find(service->broker->storage, statement->name, &entry)) {
-        char *shown = declaration_show(entry.query);
+        char *shown = url_passwords_hide(mem_strdup(entry.query));
         if (*entry.declaration)
             respond_with_relation(call, entry.declaration, shown, false);
         else

@@ -2,12 +2,12 @@
 #include <errno.h>
 #include <inttypes.h>
 
-#include "broker/sql/declaration.h"
 #include "broker/sql/lists.h"
 #include "processors/listing.h"
 #include "processors/sql/formats/json.h"
 #include "processors/sql/language/words.h"
 #include "protocol/base/mem.h"
+#include "protocol/base/url_passwords.h"
 
 /* Append a member with a text; NULL is written as null. */
 static void put_text(struct out *out, const char *name, const char *text)
@@ -21,7 +21,7 @@ static void put_text(struct out *out, const char *name, const char *text)
 
 static void put_statement(struct out *out, const char *name, const char *text)
 {
-    char *shown = declaration_show(text);
+    char *shown = url_passwords_hide(mem_strdup(text));
     put_text(out, name, shown);
     mem_free(shown);
 }

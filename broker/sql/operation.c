@@ -6,13 +6,13 @@
 #include <stdio.h>
 
 #include "broker/request/client_log.h"
-#include "broker/sql/declaration.h"
 #include "broker/sql/follow.h"
 #include "broker/topics/topic_change.h"
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/words.h"
 #include "processors/sql/live/module.h"
 #include "protocol/base/mem.h"
+#include "protocol/base/url_passwords.h"
 
 struct operation *operation_create(struct sql_service *service, struct sql_call *call)
 {
@@ -60,7 +60,9 @@ void operation_finish(struct operation *operation)
 {
     log_change(operation);
     if (operation->call) {
-        char *shown = operation->says_declaration ? declaration_show(operation->declaration) : NULL;
+        char *shown = operation->says_declaration
+                          ? url_passwords_hide(mem_strdup(operation->declaration))
+                          : NULL;
         sql_call_say(operation->call, "%s", shown ? shown : operation->message);
         mem_free(shown);
     }

@@ -13,7 +13,7 @@
  *   broker logger   the only logger, root
  *   group, client metrics   every key of resource_keys, even if the group does not exist
  *
- * Values of sensitive keys are never returned.
+ * Values of sensitive keys and passwords in URLs are never returned.
  *
  * If a request names all topics or groups, the response may have hundreds of megabytes. So each row
  * is encoded immediately. The row of a key that a resource does not set is the same for all such
@@ -29,6 +29,7 @@
 #include "broker/request/response.h"
 #include "broker/request/topic_name.h"
 #include "broker/topics/config_view.h"
+#include "protocol/base/url_passwords.h"
 #include "protocol/error.h"
 #include "protocol/messages.h"
 
@@ -155,12 +156,13 @@ static struct bytes describe_text(const char *text)
     return text ? bytes_text(text) : bytes_of(NULL, 0);
 }
 
-/* Copies a text that may change before the response is sent. */
+/* Copies a text that may change before the response is sent, without the passwords of URLs. */
 static struct bytes described_copy_text(struct described *described, const char *text)
 {
-    if (!text || described->encodes)
+    if (!text || (described->encodes && !strstr(text, "://")))
         return describe_text(text);
-    return describe_text(response_strdup(described->request, bytes_text(text)));
+    char *copy = response_strdup(described->request, bytes_text(text));
+    return describe_text(copy ? url_passwords_hide(copy) : NULL);
 }
 
 /* Adds the synonyms of a row: first `own`, the value that the resource itself sets (NULL if it sets
@@ -300,7 +302,8 @@ static bool describe_listener_values(
         struct describe_configs_response_resource_result *row =
             described_add_row(described, name, key->type, key->doc);
         row->is_sensitive = config_key_sensitive(key);
-        row->value = row->is_sensitive ? bytes_of(NULL, 0) : bytes_text(link.text);
+        row->value =
+            row->is_sensitive ? bytes_of(NULL, 0) : described_copy_text(described, link.text);
         row->config_source = (int8_t)origin;
         if (!described_add_synonyms(described, row, NULL, &link, 1))
             return false;

@@ -15,6 +15,7 @@
 #include "processors/plugin/module.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/nearest.h"
+#include "protocol/base/url_passwords.h"
 
 #define DAYS_400_MS (INT64_C(400) * 24 * 3600 * 1000)
 
@@ -31,6 +32,8 @@ static int settings_refuse(struct parse *parse, const char *format, ...)
     va_start(args, format);
     (void)vsnprintf(parse->error, parse->error_size, format, args);
     va_end(args);
+    if (parse->error_size)
+        url_passwords_hide(parse->error);
     return -EINVAL;
 }
 

@@ -35,6 +35,7 @@
 #include "processors/task/kv_table.h"
 #include "processors/task/step.h"
 #include "protocol/base/mem.h"
+#include "protocol/base/url_passwords.h"
 
 /* ---- create and destroy ---------------------------------------------------------------------- */
 
@@ -210,6 +211,7 @@ enum step_result task_fail(struct task *task, const char *format, ...)
     va_start(args, format);
     (void)vsnprintf(task->reason, sizeof(task->reason), format, args);
     va_end(args);
+    url_passwords_hide(task->reason); /* a plugin may quote its settings */
     return STEP_FAILED;
 }
 

@@ -4,6 +4,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "protocol/base/url_passwords.h"
+
 void platform_log(struct platform *platform, enum log_level level, const char *format, ...)
 {
     char line[1024];
@@ -12,5 +14,5 @@ void platform_log(struct platform *platform, enum log_level level, const char *f
     (void)vsnprintf(line, sizeof(line), format, args);
     va_end(args);
     if (platform->log)
-        platform->log(platform->log_context, level, line);
+        platform->log(platform->log_context, level, url_passwords_hide(line));
 }

@@ -43,6 +43,7 @@ unit_tests = {
   'protocol/nearest': [protocol_dep],
   'protocol/record': [protocol_dep],
   'protocol/tree': [protocol_dep],
+  'protocol/url_passwords': [protocol_dep],
   'protocol/uuid': [protocol_dep],
   'storage/backup': [storage_test_dep],
   'storage/check': [storage_test_dep],

@@ -13,6 +13,7 @@
 #include "processors/plugin/targets.h"
 #include "processors/saved_task.h"
 #include "protocol/base/mem.h"
+#include "protocol/base/url_passwords.h"
 
 int64_t job_now_ns(void)
 {
@@ -33,6 +34,7 @@ void job_log(enum log_level level, const char *format, ...)
     va_start(args, format);
     (void)vsnprintf(text, sizeof(text), format, args);
     va_end(args);
+    url_passwords_hide(text);
     (void)fwrite(line, 1, log_line_format(line, sizeof(line), job_wall_ms(), level, text), stderr);
 }
 

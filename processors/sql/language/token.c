@@ -7,6 +7,7 @@
 
 #include "processors/sql/language/words.h"
 #include "protocol/base/mem.h"
+#include "protocol/base/url_passwords.h"
 
 void sql_fail(struct sql_error *error, uint32_t at, uint32_t end, const char *format, ...)
 {
@@ -16,42 +17,48 @@ void sql_fail(struct sql_error *error, uint32_t at, uint32_t end, const char *fo
     va_start(args, format);
     (void)vsnprintf(error->text, sizeof(error->text), format, args);
     va_end(args);
+    url_passwords_hide(error->text);
     error->at = at;
     error->end = end;
 }
 
-/* Return the line and the column of a place, both counted from 1; columns are characters. */
-static void find_place(struct bytes text, uint32_t at, size_t *ret_line, size_t *ret_column)
+/* Copy a part of a text without the passwords of URLs. The caller frees it with mem_free. */
+static char *copy_shown(struct bytes text, size_t from, size_t to)
 {
-    *ret_line = *ret_column = 1;
-    for (size_t i = 0; i < at && i < text.len; i++) {
-        if (text.data[i] == '\n') {
-            ++*ret_line;
-            *ret_column = 1;
-        } else {
-            *ret_column += (text.data[i] & 0xc0) != 0x80;
-        }
-    }
+    return url_passwords_hide(mem_strndup((const char *)text.data + from, to - from));
+}
+
+/* Return the number of characters that are shown of a part of a text. */
+static size_t count_shown(struct bytes text, size_t from, size_t to)
+{
+    char *shown = copy_shown(text, from, to);
+    size_t count = 0;
+    for (const char *at = shown; *at; at++)
+        count += (*at & 0xc0) != 0x80;
+    mem_free(shown);
+    return count;
 }
 
 void sql_error_write(struct out *out, const struct sql_error *error, struct bytes text)
 {
-    size_t line, column, from = error->at < text.len ? error->at : text.len, to = from;
+    size_t at = error->at < text.len ? error->at : text.len, line = 1, from = 0, to = at;
     out_text(out, error->text);
     if (!text.len)
         return;
-    find_place(text, error->at, &line, &column);
-    while (from > 0 && text.data[from - 1] != '\n')
-        from--;
+    for (size_t i = 0; i < at; i++) {
+        line += text.data[i] == '\n';
+        from = text.data[i] == '\n' ? i + 1 : from;
+    }
     while (to < text.len && text.data[to] != '\n' && text.data[to] != '\r')
         to++;
-    out_printf(out, "\nline %zu: %.*s\n", line, (int)(to - from), (const char *)text.data + from);
-    for (size_t i = 0, indent = column + 7 + (size_t)snprintf(NULL, 0, "%zu", line); i + 1 < indent;
-         i++)
-        out_text(out, " ");
-    out_text(out, "^");
-    for (size_t i = error->at + 1; i < error->end && i < to; i++)
-        out_text(out, (text.data[i] & 0xc0) == 0x80 ? "" : "~");
+    char *shown = copy_shown(text, from, to);
+    size_t column = count_shown(text, from, at);
+    size_t end = error->end > at ? count_shown(text, from, error->end < to ? error->end : to) : 0;
+    out_printf(out, "\nline %zu: %s\n%*s^", line, shown,
+        snprintf(NULL, 0, "line %zu: ", line) + (int)column, "");
+    for (size_t i = column + 1; i < end; i++)
+        out_text(out, "~");
+    mem_free(shown);
 }
 
 /* ---- tokens ---------------------------------------------------------------------------------- */

@@ -10,6 +10,7 @@ import pathlib
 import re
 import socket
 import sys
+import tempfile
 import typing
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
@@ -55,7 +56,9 @@ def settings(place: Place, issuer: token_issuer.Issuer, ports: list[int]) -> dic
         f"{logins.LISTENER}plain.sasl.jaas.config":
             f'{logins.PLAIN} required username="admin" password="hush-own" user_ada="hush-ada";',
         f"{logins.LISTENER}scram-sha-512.sasl.jaas.config": f"{logins.SCRAM} required user_ada='hush-scram';",
-        **issuer.settings("sasl_plaintext"),
+        **{key: str(value).replace("http://", "http://me:hush-keys@")
+           for key, value in issuer.settings("sasl_plaintext").items()},
+        "sasl.oauthbearer.jwks.endpoint.url": issuer.url.replace("http://", "http://me:hush-keys@"),
         f"{logins.LISTENER}oauthbearer.sasl.jaas.config":
             f'{token_issuer.CLASSES}OAuthBearerLoginModule required clientSecret="hush-client";',
         "delegation.token.secret.key": "hush-tokens",
@@ -117,6 +120,10 @@ def ask_by_sql(broker: harness.Broker, registry: schema_registry.Registry) -> No
     for name in LISTS:
         sql(f"SHOW {name}")
         sql(f"SELECT * FROM {name}", check=False)
+    for wrong in (f"CREATE STREAM wrong WITH (registry='{url}' format='avro')", f"CREATE STREAM '{url}'",
+                  f"CREATE STREAM wrong WITH (registry={url})", f"CREATE STREAM wrong WITH (format='{url}')",
+                  f"CREATE STREAM wrong WITH (format='avro', registry='{url.replace('http', 'htp')}')"):
+        sql(wrong, check=False)
     registry.stop()
     sql("SELECT * FROM orders", check=False)
     sql(f"CREATE STREAM nothing WITH (format='avro', registry='{url}')", check=False)
@@ -163,6 +170,9 @@ def test_no_error_has_a_secret() -> None:
         ("hush", f"{logins.PLAIN} hush user_ada='hush';",
          f"{logins.PLAIN} required user_ada='hush", f"{logins.PLAIN} required 'hush'='hush';",
          f"{logins.SCRAM} required user_ada='hush';")]
+    url = "sasl.oauthbearer.jwks.endpoint.url"
+    mistakes += [(url, {**sasl, "sasl.enabled.mechanisms": "OAUTHBEARER", url: value})
+                 for value in ("htps://me:hush@127.0.0.1/keys", "me:hush@127.0.0.1/keys")]
     with Place() as place:
         for store in ({"ssl.keystore.location": place / "broker.p12", "ssl.keystore.password": "hush-wrong"},
                       {"ssl.keystore.key": "hush", "ssl.keystore.certificate.chain": "hush"},
@@ -175,6 +185,18 @@ def test_no_error_has_a_secret() -> None:
                                check=False)
             assert done.returncode != 0 and key.encode() in done.stderr, (keys, done)
             assert_hidden(done.stdout + done.stderr, str(keys))
+
+
+def test_keys_that_cannot_be_read() -> None:
+    with socket.socket() as unused, tempfile.TemporaryDirectory() as directory:
+        unused.bind(("127.0.0.1", 0))
+        host = f"127.0.0.1:{unused.getsockname()[1]}"
+        done = harness.run([harness.MILLRACE, "serve", "--set", f"log.dirs={directory}",
+                            "--set", "listeners=SASL_PLAINTEXT://127.0.0.1:0",
+                            "--set", "sasl.enabled.mechanisms=OAUTHBEARER",
+                            "--set", f"sasl.oauthbearer.jwks.endpoint.url=http://me:hush@{host}/keys"], check=False)
+    assert f"cannot be read from http://***@{host}/keys".encode() in done.stderr, done
+    assert_hidden(done.stdout + done.stderr, "the log")
 
 
 def test_no_core_dump() -> None:

@@ -1,0 +1,120 @@
+/* url_passwords.c - see url_passwords.h. In doubt it hides too much. */
+#include "protocol/base/url_passwords.h"
+
+#include "protocol/base/bytes.h"
+
+/* The most bytes between "://" and the '@' if blanks are among them. */
+enum { BLANK_PASSWORD_MAX = 256 };
+
+/* The text is read at `from` and written at `to`, which is never behind it. */
+struct hiding {
+    char *to;
+    const char *from;
+};
+
+static void keep(struct hiding *hiding, size_t len)
+{
+    memmove(hiding->to, hiding->from, len);
+    hiding->to += len;
+    hiding->from += len;
+}
+
+static void hide(struct hiding *hiding, size_t len)
+{
+    size_t stars = len < 3 ? len : 3;
+    memset(hiding->to, '*', stars);
+    hiding->to += stars;
+    hiding->from += len;
+}
+
+/* Return the length of the rest of a URL. It ends at a blank, or with its string in SQL. */
+static size_t url_length(const char *text)
+{
+    size_t len = 0;
+    for (; !strchr(" \t\r\n", text[len]); len++) {
+        if (text[len] == '\'' && text[len + 1] == '\'')
+            len++;
+        else if (text[len] == '\'' && strchr(" \t\r\n,)", text[len + 1]))
+            break;
+    }
+    return len;
+}
+
+/* Return whether a port follows a colon, and not the beginning of a password. */
+static bool is_port(const char *text)
+{
+    return strchr(" \t\r\n/?#,;:.'\")", text[strspn(text, "0123456789")]);
+}
+
+/* Hide the user and the password after "://", in a URL that ends at `end`. */
+static void hide_user(struct hiding *hiding, const char *end, bool http)
+{
+    const char *text = hiding->from;
+    size_t len = (size_t)(end - text), name = strcspn(text, ":/?@ \t\r\n");
+    if (name >= len || *text == '[' || !strchr(":@", text[name]))
+        return;
+    const char *at = memrchr(text, '@', len);
+    if (!at && is_port(text + name + 1))
+        return;
+    if (!at)
+        at = memchr(text, '@', strnlen(text, BLANK_PASSWORD_MAX));
+    if (at) {
+        hide(hiding, (size_t)(at - text));
+    } else if (http) {
+        keep(hiding, name + 1);
+        hide(hiding, len - name - 1);
+    }
+}
+
+static bool names_secret(const char *name, size_t len)
+{
+    static const char *const endings[] = { "password", "passwd", "pwd", "secret", "token", "key",
+        "signature" };
+    for (size_t i = 0; i < ARRAY_COUNT(endings); i++) {
+        size_t left = strlen(endings[i]), at = len;
+        while (left && at && (name[at - 1] | 0x20) == endings[i][left - 1])
+            left--, at--;
+        if (!left)
+            return true;
+    }
+    return false;
+}
+
+/* Hide the secret parameters up to the end of a URL, or to the next "://" in a list of them. */
+static void hide_parameters(struct hiding *hiding, const char *end)
+{
+    const char *name = NULL; /* of the parameter that is being read, in the result */
+    while (hiding->from < end && strncmp(hiding->from, "://", 3) != 0) {
+        char c = *hiding->from;
+        keep(hiding, 1);
+        if (strchr("?&;", c)) {
+            name = hiding->to;
+        } else if (c == '=' && name && names_secret(name, (size_t)(hiding->to - 1 - name))) {
+            size_t len = 0;
+            while (hiding->from + len < end && !strchr("&;", hiding->from[len]))
+                len++;
+            hide(hiding, len);
+        }
+    }
+}
+
+char *url_passwords_hide(char *text)
+{
+    struct hiding hiding = { text, text };
+    const char *end = text; /* of the last URL */
+    for (const char *mark; (mark = strstr(hiding.from, "://"));) {
+        keep(&hiding, (size_t)(mark - hiding.from));
+        size_t before = (size_t)(hiding.to - text);
+        bool http = (before >= 4 && memcmp(hiding.to - 4, "http", 4) == 0) ||
+                    (before >= 5 && memcmp(hiding.to - 5, "https", 5) == 0);
+        keep(&hiding, 3);
+        if (end <= hiding.from)
+            end = hiding.from + url_length(hiding.from);
+        hide_user(&hiding, end, http);
+        if (end <= hiding.from)
+            end = hiding.from + url_length(hiding.from);
+        hide_parameters(&hiding, end);
+    }
+    keep(&hiding, strlen(hiding.from) + 1);
+    return text;
+}
