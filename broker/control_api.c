@@ -60,6 +60,7 @@ static void respond_with_status(struct control *control, struct control_request 
             (json_int_t)counters->requests, "bytes_in", (json_int_t)counters->bytes_in, "bytes_out",
             (json_int_t)counters->bytes_out, "bad_frames", (json_int_t)counters->bad_frames),
         "storage", storage_as_json(broker->storage), "memory", memory_as_json(broker));
+    (void)json_object_set_new(response, "authorizer", json_boolean(broker->config->authorizer));
     if (response)
         request->respond(request, 200, response);
     else

@@ -242,6 +242,23 @@ void session_close(struct session *session)
     client_file_done(&session->file);
 }
 
+bool session_logs_in(const struct session *session)
+{
+    static const char *const certificates[] = { "ssl.certificate.location", "ssl.certificate.pem",
+        "ssl.keystore.location", "ssl.engine.location" };
+    const rd_kafka_conf_t *conf = rd_kafka_conf(session->rk);
+    char protocol[sizeof("sasl_plaintext")];
+    size_t size = sizeof(protocol);
+
+    CHECK(rd_kafka_conf_get(conf, "security.protocol", protocol, &size) == RD_KAFKA_CONF_OK);
+    if (strcmp(protocol, "ssl") != 0)
+        return strcmp(protocol, "plaintext") != 0;
+    for (size_t i = 0; i < ARRAY_COUNT(certificates); i++)
+        if (rd_kafka_conf_get(conf, certificates[i], NULL, &size) == RD_KAFKA_CONF_OK && size > 1)
+            return true;
+    return false;
+}
+
 int session_timeout_ms(const struct session *session)
 {
     int64_t timeout_s = session->common->timeout_s;

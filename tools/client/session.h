@@ -71,6 +71,9 @@ int session_start(struct session *session, const struct common *common) MUST_CHE
 /* Close a session. Accepts one that was never opened. */
 void session_close(struct session *session);
 
+/* Return whether an open session logs in as a user: by SASL, or with a certificate. */
+bool session_logs_in(const struct session *session);
+
 /* Return the value of --timeout in ms; 10 s if it is not given. */
 int session_timeout_ms(const struct session *session);
 

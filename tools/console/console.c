@@ -35,8 +35,9 @@ struct console_settings {
 static const struct option console_options[] = {
     { 'l', "listen", "HOST:PORT", "address of the page; port 0: any free port", "127.0.0.1:8080",
         OPTION_TEXT, FIELD(listen), 0, 0 },
-    { 's', "socket", "PATH", "control socket of a Millrace broker", NULL, OPTION_TEXT,
-        FIELD(socket), 0, 0 },
+    { 's', "socket", "PATH",
+        "control socket of a Millrace broker; no access\nrule limits what the page does through it",
+        NULL, OPTION_TEXT, FIELD(socket), 0, 0 },
     { 0, "no-write", NULL, "do not let the page write", NULL, OPTION_SWITCH, FIELD(no_write), 0,
         0 },
     { 0, "allow-write", NULL, "let it write even if other machines\ncan reach the page", NULL,
@@ -151,6 +152,7 @@ static int console_run(struct settings *base)
     server.console.writable =
         guard_writable(&server.console.guard, settings->no_write, settings->allow_write);
     server.console.socket = control_socket_path(settings->socket);
+    server.console.socket_given = settings->socket;
     code = cluster_open(&server.console.cluster, &settings->common);
     if (!code) {
         readers_open(&server.console.readers, &server.console.cluster);
@@ -186,6 +188,9 @@ const struct command console_command = {
                "connects can read all records. If other machines can reach it, the page writes "
                "only with\n"
                "--allow-write.\n"
+               "\n"
+               "If the console logs in to the cluster, or the broker has access rules, the page\n"
+               "has the rights of that user alone: processors and SQL then need --socket.\n"
                "\n"
                "Examples:\n"
                "  millrace console\n"

@@ -26,8 +26,9 @@ struct console {
     struct producer producer;
     struct sampler sampler;
     struct guard guard;
-    char *socket;  /* path of Millrace's control socket */
-    bool writable; /* records can be produced, and SQL can change something */
+    char *socket;      /* path of Millrace's control socket; status.h says whether to use it */
+    bool socket_given; /* by --socket */
+    bool writable;     /* records can be produced, and SQL can change something */
 };
 
 extern const struct command console_command;

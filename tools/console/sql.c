@@ -205,8 +205,19 @@ void console_sql_execute(struct console *console, struct http *http, const char 
     json_decref(request);
 }
 
+/* Return whether the console may touch the broker's open queries; if not, respond. */
+static bool reaches_queries(struct console *console, struct http *http)
+{
+    if (console->socket_given || status_has_control(console))
+        return true;
+    http_error(http, 503, "this console has no control socket of a running broker");
+    return false;
+}
+
 void console_sql_next(struct console *console, struct http *http, const char *name)
 {
+    if (!reaches_queries(console, http))
+        return;
     json_t *request = read_body(http);
     char *path = control_path("/v1/sql/", name, "");
     const struct out none = { 0 };
@@ -219,6 +230,8 @@ void console_sql_next(struct console *console, struct http *http, const char *na
 
 void console_sql_end(struct console *console, struct http *http, const char *name)
 {
+    if (!reaches_queries(console, http))
+        return;
     struct control control = {
         .socket = console->socket, .wait = wait_for_broker, .context = http
     };

@@ -3,6 +3,10 @@
  *
  * The control socket may belong to a broker of another cluster than --bootstrap-server names. So
  * its status counts only if it has the same cluster id.
+ *
+ * The socket gives all rights. A console that is some user of the cluster, if only the anonymous
+ * one under access rules, must not show more than that user may see, unless --socket asks for it.
+ * MILLRACE_SOCKET does not: it is set for other commands, and always in the container image.
  */
 #include "tools/console/status.h"
 
@@ -24,6 +28,8 @@ static json_t *control_get(struct console *console, const char *path)
 /* Return the status of the Millrace broker, or NULL. */
 static json_t *millrace_status(struct console *console)
 {
+    if (!console->socket_given && session_logs_in(&console->cluster.session))
+        return NULL;
     json_t *status = control_get(console, "/v1/status");
     const char *id = json_string_value(json_object_get(status, "cluster_id"));
     char *wanted =
@@ -33,7 +39,7 @@ static json_t *millrace_status(struct console *console)
 
     if (wanted)
         rd_kafka_mem_free(console->cluster.session.rk, wanted);
-    if (same)
+    if (same && (console->socket_given || !json_is_true(json_object_get(status, "authorizer"))))
         return status;
     json_decref(status);
     return NULL;

@@ -4,6 +4,7 @@
 import base64
 import http.client
 import json
+import os
 import pathlib
 import signal
 import socket
@@ -15,7 +16,9 @@ import urllib.parse
 from typing import Any
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
+import certificates
 import harness
+import logins
 
 INTERRUPTED_S = 5
 
@@ -23,10 +26,11 @@ INTERRUPTED_S = 5
 class Console:
     """A running console, and requests to it."""
 
-    def __init__(self, broker: Any, *words: str) -> None:
-        command = [harness.MILLRACE, "console", "-b", broker.bootstrap, "--socket", broker.socket,
-                   "--listen", "127.0.0.1:0", "--json", *words]
-        self.process = harness.spawn(command, stdout=subprocess.PIPE)
+    def __init__(self, broker: Any, *words: str, socket_option: bool = True) -> None:
+        command = [harness.MILLRACE, "console", "-b", broker.bootstrap, "--listen", "127.0.0.1:0", "--json",
+                   *(["--socket", broker.socket] if socket_option else []), *words]
+        self.process = harness.spawn(command, stdout=subprocess.PIPE,
+                                     env={**os.environ, "MILLRACE_SOCKET": str(broker.socket)})
         self.start = json.loads(self.process.stdout.readline())
         self.port = int(self.start["url"].rstrip("/").rpartition(":")[2])
 
@@ -535,6 +539,44 @@ def test_sql_needs_permission_and_a_broker() -> None:
     assert ["refused"] not in sql("SELECT name FROM system.topics")[1]["rows"]
     with Console(harness.shared_broker(), "--socket", "/nonexistent/control.sock") as one:
         assert sql("SHOW TOPICS", one) == (200, {"available": False})
+
+
+def expect_no_control(broker: Any, *words: str) -> None:
+    """The console has the control socket only with --socket."""
+    with Console(broker, *words) as asked, Console(broker, *words, socket_option=False) as one:
+        status, page = sql("SELECT name FROM system.functions", asked, rows=1)
+        assert status == 200 and page["next"], page
+        assert sql("SHOW TOPICS", one) == (200, {"available": False})
+        assert one.get("/api/cluster")["status"] is None and not one.get("/api/processors")["available"]
+        for method in ("POST", "DELETE"):
+            found = one.ask(f"/api/sql/{page['next']}", method, b"{}", **JSON_POST)
+            assert found[0] == 503, found
+
+
+def test_a_console_has_one_identity() -> None:
+    sasl, tls = harness.free_port(), harness.free_port()
+    with certificates.Place() as place, harness.Broker(start=False) as broker:
+        broker.settings = {
+            "listeners": f"PLAINTEXT://{broker.bootstrap},SASL_PLAINTEXT://127.0.0.1:{sasl},SSL://127.0.0.1:{tls}",
+            "sasl.enabled.mechanisms": "PLAIN", "ssl.keystore.type": "PEM",
+            "ssl.keystore.location": place / "broker.pem",
+            f"{logins.LISTENER}plain.sasl.jaas.config": f'{logins.PLAIN} required user_ada="secret";'}
+        broker.start()
+        secure = ["-b", f"127.0.0.1:{tls}", "-Xsecurity.protocol=SSL", "-Xenable.ssl.certificate.verification=false"]
+        for anonymous in ([], secure):
+            with Console(broker, *anonymous, socket_option=False) as one:
+                assert "rows" in sql("SHOW TOPICS", one)[1]
+        expect_no_control(broker, "-b", f"127.0.0.1:{sasl}", "-Xsecurity.protocol=SASL_PLAINTEXT",
+                          "-Xsasl.mechanism=PLAIN", "-Xsasl.username=ada", "-Xsasl.password=secret")
+        expect_no_control(broker, *secure, *(f"-Xssl.{key}.location={place / 'broker.pem'}"
+                                             for key in ("key", "certificate")))
+        java = place.path / "java.properties"
+        java.write_text(f"ssl.keystore.type=PEM\nssl.keystore.location={place / 'broker.pem'}\n")
+        expect_no_control(broker, *secure, "--command-config", str(java))
+        expect_no_control(broker, *secure, *(f"-Xssl.{key}.pem={(place.path / 'broker.pem').read_text()}"
+                                             for key in ("key", "certificate")))
+    with harness.Broker({"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}) as broker:
+        expect_no_control(broker)
 
 
 # ---- writing -----------------------------------------------------------------------------------

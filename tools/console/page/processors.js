@@ -171,7 +171,7 @@ function emptyNotice(available) {
     return available ?
         notice('No processor is loaded', 'A processor reads topics and writes topics. Make one and load it:',
             el('pre', {}, 'millrace process new NAME\nmake -C NAME\nmillrace process load NAME/NAME.so')) :
-        notice('Processors are not available', 'They run in a Millrace broker, and this console does not reach the ' +
+        notice('Processors are not available', 'They run in a Millrace broker, and this console does not use the ' +
             'control socket of one. On the machine of the broker, start the console with --socket and the path of ' +
             'control.sock in the data directory.');
 }

@@ -11,8 +11,9 @@ const RESULTS_MAX = 20; /* each can keep a query open in the broker, which has a
 const kept = { text: '' };
 
 const unavailable = () => notice('SQL is not available',
-    'The statements run in a Millrace broker, and this console does not reach the control socket of one. On the ' +
-    'machine of the broker, start the console with --socket and the path of control.sock in the data directory.',
+    'The statements run in a Millrace broker, and this console does not use the control socket of one. On the ' +
+    'machine of the broker, start the console with --socket and the path of control.sock in the data directory. ' +
+    'No access rule limits SQL then.',
     button('Try again', () => location.reload()));
 
 /* Return the position in a text that is `bytes` bytes of UTF-8 after its beginning. */
