@@ -13,8 +13,10 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "broker/config/json_text.h"
 #include "broker/request/client_log.h"
 #include "broker/server.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/url_passwords.h"
 
@@ -57,9 +59,8 @@ static void log_change(const struct client *client, const struct out *response)
 
 static void client_respond(struct client *client, int status, json_t *response)
 {
-    size_t len = json_dumpb(response, NULL, 0, JSON_COMPACT);
     struct out body = { 0 };
-    (void)json_dumpb(response, (char *)out_add(&body, len), len, JSON_COMPACT);
+    json_text_write(&body, response);
     if (status < HTTP_STATUS_MULTIPLE_CHOICES)
         log_change(client, &body);
     out_bytes(&body, "\n", 1);
@@ -160,7 +161,7 @@ static void client_handle(struct http_client *http)
     }
     if (http->body.len > 0) {
         client->json =
-            json_loadb((const char *)http->body.data, http->body.len, JSON_DEPTH_FLAGS, &problem);
+            json_text_read(bytes_of(http->body.data, http->body.len), JSON_DEPTH_FLAGS, &problem);
         if (!client->json) {
             client_respond(client, 400,
                 control_error("the body is not JSON: %s (line %d)", problem.text, problem.line));
@@ -218,7 +219,7 @@ void control_open(struct control *control, struct server *server)
     if (status)
         platform_log(broker->platform, LOG_WARNING,
             "no control socket, so `millrace process` cannot reach the broker: %s: %s",
-            control->path, strerror(-status));
+            control->path, c_strerror(-status));
 }
 
 void control_close(struct control *control)

@@ -5,6 +5,7 @@
 #include "broker/authorization/rule_names.h"
 #include "broker/authorization/stored_rules.h"
 #include "broker/control.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 
 static json_t *text_json(struct bytes text)
@@ -186,7 +187,7 @@ static void change_rules(struct control *control, struct control_request *reques
     int status = log_commit(control->broker->storage, &call->writes);
     if (status)
         call_fail(call, status == -EMSGSIZE ? 400 : 503,
-            status == -EMSGSIZE ? STORED_RULES_TOO_MANY : strerror(-status));
+            status == -EMSGSIZE ? STORED_RULES_TOO_MANY : c_strerror(-status));
 }
 
 bool control_acls(struct control *control, struct control_request *request)

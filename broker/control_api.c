@@ -7,6 +7,7 @@
 #include "broker/metrics_json.h"
 #include "broker/request/request.h"
 #include "processors/processors.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/url_passwords.h"
 
@@ -131,7 +132,7 @@ static json_t *config_as_json(const struct processors_info *info)
     json_t *object = json_object();
     for (size_t i = 0; i < info->config_count; i++) {
         const char *key = info->config[i].key;
-        bool secret = strcasestr(key, "password") || strcasestr(key, "secret");
+        bool secret = c_strcasestr(key, "password") || c_strcasestr(key, "secret");
         char *shown =
             secret ? mem_strdup("***") : url_passwords_hide(mem_strdup(info->config[i].value));
         (void)json_object_set_new(object, key, text_as_json(shown));
@@ -221,7 +222,7 @@ static void load_done(struct processors_load *load, int status)
     }
     if (status)
         request->respond(request, http_status(status),
-            control_error("%s", load->error[0] ? load->error : strerror(-status)));
+            control_error("%s", load->error[0] ? load->error : c_strerror(-status)));
     else
         request->respond(request, 201, json_pack("{s:o}", "name", text_as_json(load->loaded_name)));
     mem_free(call);
@@ -289,7 +290,7 @@ static void unload_done(struct processors_unload *unload, int status)
     struct control_request *request = call->request;
     if (status)
         request->respond(request, http_status(status),
-            control_error("%s", unload->error[0] ? unload->error : strerror(-status)));
+            control_error("%s", unload->error[0] ? unload->error : c_strerror(-status)));
     else
         request->respond(request, 200, json_pack("{s:o}", "name", text_as_json(call->name)));
     mem_free(call->name);
@@ -347,7 +348,7 @@ static void rewind_done(struct processors_rewind *rewind, int status)
     struct control_request *request = call->request;
     if (status)
         request->respond(request, http_status(status),
-            control_error("%s", *rewind->error ? rewind->error : strerror(-status)));
+            control_error("%s", *rewind->error ? rewind->error : c_strerror(-status)));
     else
         request->respond(request, 200, json_pack("{s:o}", "name", text_as_json(call->name)));
     mem_free(call->name);

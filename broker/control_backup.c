@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "broker/control.h"
+#include "protocol/base/c_locale.h"
 #include "storage/backup.h"
 
 static void respond(struct control_request *request, int status)
@@ -15,7 +16,7 @@ static void respond(struct control_request *request, int status)
             control_error(status == -EBUSY    ? "another backup runs"
                           : status == -EINVAL ? "%s is in the data directory"
                                               : "can't write the backup to %s: %s",
-                dir, strerror(-status)));
+                dir, c_strerror(-status)));
 }
 
 static void backup_ended(void *context, int status)

@@ -1,5 +1,4 @@
 /* control_query.c - POST /v1/processors/NAME/query: reads the state of a processor. */
-#include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -8,6 +7,7 @@
 #include "broker/control.h"
 #include "broker/state_json.h"
 #include "processors/queries.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 
 enum { POSITION_SIZE = 100 };
@@ -75,7 +75,7 @@ static bool read_position(const json_t *next, struct query_position *ret)
     const char *text = json_string_value(next);
     for (size_t i = 0; i < ARRAY_COUNT(numbers); i++) {
         char *end = NULL;
-        if (!text || !isxdigit((unsigned char)*text))
+        if (!text || !c_isxdigit((unsigned char)*text))
             return false;
         *numbers[i] = strtoull(text, &end, i ? 16 : 10);
         if (*end != (i + 1 < ARRAY_COUNT(numbers) ? '.' : '\0'))

@@ -5,6 +5,7 @@
 #include "broker/control.h"
 #include "processors/transfer.h"
 #include "protocol/base/base64.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 
 static void refuse(struct control_request *request, int status, const struct transfer *transfer)
@@ -98,7 +99,7 @@ static void commit_tasks(struct control *control, struct control_request *reques
         refuse(request, status, transfer);
     else
         request->respond(
-            request, 503, control_error("can't store the tasks: %s", strerror(-status)));
+            request, 503, control_error("can't store the tasks: %s", c_strerror(-status)));
 }
 
 void control_import_tasks(

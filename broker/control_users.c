@@ -6,6 +6,7 @@
 #include "broker/authentication/credentials.h"
 #include "broker/control.h"
 #include "protocol/base/base64.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "protocol/error.h"
 
@@ -78,7 +79,7 @@ static void call_commit(struct control *control, struct user_call *call)
         return;
     call_free(call);
     request->respond(
-        request, 503, control_error("the change cannot be stored: %s", strerror(-status)));
+        request, 503, control_error("the change cannot be stored: %s", c_strerror(-status)));
 }
 
 /* Decode a text in base64 into `to`. Returns null if it is invalid or too long. */

@@ -20,6 +20,7 @@
 #include "broker/server.h"
 #include "broker/server_files.h"
 #include "broker/setup/secure_setup.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 
 enum {
@@ -120,7 +121,7 @@ static void server_failed(void *context, int status, const char *what)
     platform_log(&daemon->server.platform, LOG_ERROR,
         "%s: %s. No record can be made durable any more, so the broker exits; the next start "
         "recovers",
-        what, strerror(-status));
+        what, c_strerror(-status));
     abort();
 }
 

@@ -6,9 +6,8 @@
  */
 #include "broker/http_server.h"
 
-#include <strings.h>
-
 #include "broker/network/watch.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/scope.h"
 
@@ -143,7 +142,7 @@ static int on_value(http_parser *parser, const char *at, size_t len)
     struct http_client *client = parser->data;
     client->in_value = true;
     if (client->field_len == sizeof(accept) - 1 &&
-        strncasecmp(client->field, accept, client->field_len) == 0)
+        c_strncasecmp(client->field, accept, client->field_len) == 0)
         out_bytes(&client->accept, at, len);
     return 0;
 }

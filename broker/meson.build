@@ -34,6 +34,7 @@ broker_sources = files(
   'config/config_value.c',
   'config/dynamic_config.c',
   'config/jaas.c',
+  'config/json_text.c',
   'config/properties.c',
   'config/resource_config.c',
   'groups/assignor.c',

@@ -7,6 +7,7 @@
 
 #include "broker/metrics_text.h"
 #include "broker/server.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 
 /* ---- response ---- */
@@ -25,7 +26,7 @@ static void send_metrics(struct http_client *client)
         container_of(client->server, struct metrics_listener, http);
     struct metrics_text text = { 0 };
     out_bytes(&client->accept, "", 1);
-    text.open_metrics = strcasestr((const char *)client->accept.data, open_metrics) != NULL;
+    text.open_metrics = c_strcasestr((const char *)client->accept.data, open_metrics) != NULL;
     struct metrics_sink sink = metrics_text_sink(&text);
     metrics_collect(listener->server, &sink);
     metrics_text_end(&text);
@@ -82,7 +83,7 @@ void metrics_listener_open(struct metrics_listener *listener, struct server *ser
     mem_free(host);
     if (status)
         platform_log(&server->platform, LOG_ERROR, "metrics.listener=%s: %s; there are no metrics",
-            address, strerror(-status));
+            address, c_strerror(-status));
     else
         platform_log(&server->platform, LOG_INFO, "metrics at http://%s/metrics", address);
 }

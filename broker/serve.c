@@ -17,6 +17,7 @@
 #include "broker/request/api.h"
 #include "broker/security/tls_context.h"
 #include "broker/setup/secure_setup.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "protocol/messages.h"
 #include "storage/platform/read_file.h"
@@ -208,7 +209,7 @@ static void set_from_all_sources(
         struct out text = { 0 };
         int status = read_file(options->file, FILE_SIZE_MAX, &text);
         if (status)
-            out_printf(&report->errors, "%s: %s\n", options->file, strerror(-status));
+            out_printf(&report->errors, "%s: %s\n", options->file, c_strerror(-status));
         else
             broker_config_set_properties(
                 config, options->file, bytes_of(text.data, text.len), report);
@@ -275,7 +276,7 @@ static int flush_stdout(void)
 {
     if (fflush(stdout) == 0)
         return EXIT_SUCCESS;
-    (void)fprintf(stderr, "millrace serve: cannot write the output: %s\n", strerror(errno));
+    (void)fprintf(stderr, "millrace serve: cannot write the output: %s\n", c_strerror(errno));
     return EXIT_FAILURE;
 }
 

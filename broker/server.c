@@ -18,6 +18,7 @@
 
 #include "broker/network/watch.h"
 #include "broker/server_disk.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/thread.h"
 
@@ -286,7 +287,7 @@ static void broker_closed(void *context, int status)
     }
     if (status && !server->failed)
         platform_log(&server->platform, LOG_ERROR, "the data directory could not be closed: %s",
-            strerror(-status));
+            c_strerror(-status));
     server->closing = true;
     server_wake(server);
 }
@@ -380,7 +381,8 @@ static int open_broker(struct server *server, const mr_module *const *modules)
         platform_log(&server->platform, LOG_ERROR,
             "the data directory %s can't be used; see the error above", dir);
     else if (status && status != -ENOKEY) /* token_verifier_create has logged the reason */
-        platform_log(&server->platform, LOG_ERROR, "data directory %s: %s", dir, strerror(-status));
+        platform_log(
+            &server->platform, LOG_ERROR, "data directory %s: %s", dir, c_strerror(-status));
     return status;
 }
 

@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "storage/platform/disk_memory.h"
 
@@ -15,16 +16,17 @@ static int choose_disk(const struct broker_config *config, struct platform *plat
     if (config->disk != DISK_CHOICE_PLAIN)
         status = disk_uring_create(&platform->disk);
     if (status && config->disk == DISK_CHOICE_URING) {
-        platform_log(platform, LOG_ERROR, "disk=io_uring: %s", strerror(-status));
+        platform_log(platform, LOG_ERROR, "disk=io_uring: %s", c_strerror(-status));
         return status;
     }
     if (status && config->disk == DISK_CHOICE_AUTO)
         platform_log(platform, LOG_INFO, "io_uring is not available (%s); using plain system calls",
-            strerror(-status));
+            c_strerror(-status));
     if (status)
         status = disk_plain_create(&platform->disk);
     if (status)
-        platform_log(platform, LOG_ERROR, "cannot open the disk interface: %s", strerror(-status));
+        platform_log(
+            platform, LOG_ERROR, "cannot open the disk interface: %s", c_strerror(-status));
     return status;
 }
 
@@ -58,7 +60,7 @@ static int check_dir(const struct broker_config *config, struct platform *platfo
     }
     int status = make_parents(dir);
     if (status)
-        platform_log(platform, LOG_ERROR, "data directory %s: %s", dir, strerror(-status));
+        platform_log(platform, LOG_ERROR, "data directory %s: %s", dir, c_strerror(-status));
     return status;
 }
 

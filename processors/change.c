@@ -20,6 +20,7 @@
 #include "processors/growth.h"
 #include "processors/positions.h"
 #include "processors/repartition.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 
 /* Return the processor of the change that follows `after` in the list of processors, or the first
@@ -197,7 +198,7 @@ static int build_staying(struct write_batch *writes, struct processor *processor
     else
         positions_add(processor, writes);
     if (r) {
-        (void)processor_refuse(processor, "can't delete its state: %s", strerror(-r));
+        (void)processor_refuse(processor, "can't delete its state: %s", c_strerror(-r));
         return r;
     }
     struct out entry = { 0 };
@@ -216,7 +217,7 @@ static int build_leaving(struct change *change, struct processor *processor)
     int r = change->forget ? processor_delete_state(processor, &change->writes) : 0;
     if (r)
         (void)processor_refuse(
-            processor, "it has stopped, but can't delete its state: %s", strerror(-r));
+            processor, "it has stopped, but can't delete its state: %s", c_strerror(-r));
     return r;
 }
 
@@ -245,7 +246,7 @@ static int change_build(struct change *change)
     if (r == 0 && change->forget && change->instance) {
         r = instance_delete_parts(change, change->instance, &change->writes);
         if (r)
-            change_fail(change, r, "can't delete its state: %s", strerror(-r));
+            change_fail(change, r, "can't delete its state: %s", c_strerror(-r));
     }
     return r;
 }
@@ -267,7 +268,7 @@ static void change_commit(struct change *change)
     if (r == -EAGAIN)
         return;
     change_fail(change, r, "can't %s its registration: %s", change->unload ? "delete" : "store",
-        strerror(-r));
+        c_strerror(-r));
     change_undo(change);
 }
 

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "processors/engine.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 
 int processor_start_lane(struct processor *processor, struct lane *lane)
@@ -110,7 +111,7 @@ void processor_set_lanes(struct processor *processor, size_t tasks)
     if (r)
         platform_log(processor->owner->platform, LOG_WARNING,
             "processor '%s' runs with %zu of %zu workers: can't start another one: %s",
-            processor->name, processor->lane_count, wanted, strerror(-r));
+            processor->name, processor->lane_count, wanted, c_strerror(-r));
 }
 
 /* ---- jobs ------------------------------------------------------------------------------------ */

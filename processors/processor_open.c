@@ -14,6 +14,7 @@
 #include "processors/plugin/module.h"
 #include "processors/processor.h"
 #include "processors/sql/live/module.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 
 /* Make a module of the queries in the setting `sql`. */
@@ -355,7 +356,7 @@ static int processor_start_worker(struct processor *processor)
 {
     int r = processor_start_lane(processor, &processor->lanes[0]);
     if (r)
-        (void)processor_refuse(processor, "can't start a thread for it: %s", strerror(-r));
+        (void)processor_refuse(processor, "can't start a thread for it: %s", c_strerror(-r));
     return r;
 }
 

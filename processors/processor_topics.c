@@ -6,6 +6,7 @@
 #include "processors/growth.h"
 #include "processors/plugin/targets.h"
 #include "processors/processor.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 
 void processor_name_targets(struct processor *processor)
@@ -238,7 +239,7 @@ static int add_changelog(
 static int check_added(struct processor *processor, int status)
 {
     if (status)
-        (void)processor_refuse(processor, "can't create its topics: %s", strerror(-status));
+        (void)processor_refuse(processor, "can't create its topics: %s", c_strerror(-status));
     return status;
 }
 

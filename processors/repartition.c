@@ -6,6 +6,7 @@
 
 #include "processors/positions.h"
 #include "processors/repartition_rows.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 
 enum {
@@ -234,7 +235,7 @@ static void delete_old_rows(struct repartition *move)
             if (error) /* harmless: the changelog only has more records than necessary */
                 platform_log(move->processor->owner->platform, LOG_DEBUG,
                     "processor '%s': can't delete the start of changelog '%s': %s",
-                    move->processor->name, topic->name, strerror(-error));
+                    move->processor->name, topic->name, c_strerror(-error));
         }
     }
 }
@@ -329,7 +330,7 @@ static void move_end(struct repartition *move)
             move->to);
     else if (status)
         change_fail(
-            change, status, "can't move its state to %d tasks: %s", move->to, strerror(-status));
+            change, status, "can't move its state to %d tasks: %s", move->to, c_strerror(-status));
     processor->state = PROCESSOR_READY;
     if (moved) {
         growth_free(processor);

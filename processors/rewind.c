@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "processors/processor.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 
 /* The offset of a partition at the time to which a processor is rewound. */
@@ -156,7 +157,7 @@ static void end_lookup(struct processors_rewind *rewind)
         return;
     if (rewind->status)
         processors_refuse_load(rewind->owner, &rewind->load, rewind->status,
-            "can't find the time in the inputs: %s", strerror(-rewind->status));
+            "can't find the time in the inputs: %s", c_strerror(-rewind->status));
     else
         begin_change(rewind);
 }

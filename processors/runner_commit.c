@@ -5,6 +5,7 @@
 #include "processors/conversions.h"
 #include "processors/globals.h"
 #include "processors/runner.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "storage/put_durability.h"
 
@@ -51,7 +52,7 @@ static void runner_trim_changelogs(struct runner *runner)
         if (error) /* harmless: the changelog only has more records than necessary */
             platform_log(runner->owner->platform, LOG_DEBUG,
                 "processor '%s': can't delete the start of changelog '%s': %s",
-                runner->processor->name, topic->name, strerror(-error));
+                runner->processor->name, topic->name, c_strerror(-error));
     }
 }
 
@@ -136,7 +137,7 @@ static void runner_commit_refused(struct runner *runner, int status)
         /* drop the write batch; after a restart its records are processed again */
         runner->sealed = runner->finished = false;
     } else {
-        runner_fail(runner, "can't commit its outputs: %s", strerror(-status));
+        runner_fail(runner, "can't commit its outputs: %s", c_strerror(-status));
     }
 }
 

@@ -4,6 +4,7 @@
 
 #include "processors/growth.h"
 #include "processors/runner.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 
 int64_t runner_input_end(const struct runner_input *input)
@@ -26,7 +27,7 @@ void runner_read_failed(struct runner *runner, const struct log *log, int64_t of
         runner_fail(runner, "topic '%s' was deleted", log->topic->name);
     else
         runner_fail(runner, "can't read %s-%d at offset %lld: %s", log->topic->name, log->partition,
-            (long long)offset, strerror(-status));
+            (long long)offset, c_strerror(-status));
 }
 
 static void runner_add_chunk(struct runner_input *input, struct buffer *buffer)

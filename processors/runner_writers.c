@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "processors/runner.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 
 enum { WRITERS_VERSION = 1, INPUT_HEAD_SIZE = 20 };
@@ -203,6 +204,6 @@ void runner_trim_inputs(struct runner *runner)
         if (error) /* harmless: the topic only has more records than necessary */
             platform_log(runner->owner->platform, LOG_DEBUG,
                 "processor '%s': can't delete the start of '%s': %s", runner->processor->name,
-                log->topic->name, strerror(-error));
+                log->topic->name, c_strerror(-error));
     }
 }

@@ -3,6 +3,7 @@ protocol_sources = files(
   'base/base64.c',
   'base/buffer.c',
   'base/bytes.c',
+  'base/c_locale.c',
   'base/encoding.c',
   'base/heap.c',
   'base/mem.c',

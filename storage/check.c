@@ -12,6 +12,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "storage/platform/disk_overlay.h"
 #include "storage/read.h"
@@ -268,7 +269,7 @@ static int check_directory(struct check *check, const char *dir)
     bool ours = false;
     int status = check->disk->table->list(check->disk, dir, check_find_format, &ours);
     if (status < 0)
-        platform_log(&check->platform, LOG_ERROR, "%s: %s", dir, strerrordesc_np(-status));
+        platform_log(&check->platform, LOG_ERROR, "%s: %s", dir, c_strerror(-status));
     else if (!ours) {
         platform_log(&check->platform, LOG_ERROR,
             "%s is not a Millrace data directory: it has no millrace.format", dir);

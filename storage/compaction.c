@@ -25,6 +25,7 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "storage/compaction/cleaner.h"
 #include "storage/storage_internal.h"
@@ -346,9 +347,9 @@ static void round_fail(struct compaction_round *round, int status)
     }
     if (writeback_is_temporary_error(status)) {
         platform_log(storage->platform, LOG_WARNING, "%s-%" PRId32 ": not compacted now: %s",
-            log->topic->name, log->partition, strerrordesc_np(-status));
+            log->topic->name, log->partition, c_strerror(-status));
     } else {
-        log_set_uncleanable(log, status == -EBADMSG ? "a damaged batch" : strerrordesc_np(-status));
+        log_set_uncleanable(log, status == -EBADMSG ? "a damaged batch" : c_strerror(-status));
     }
     round_stop(round);
 }
@@ -608,7 +609,7 @@ static void compaction_search(struct storage *storage)
     int status = log ? round_start(storage, log, &range) : 0;
     if (status < 0)
         platform_log(storage->platform, LOG_WARNING, "%s-%" PRId32 ": not compacted now: %s",
-            log->topic->name, log->partition, strerrordesc_np(-status));
+            log->topic->name, log->partition, c_strerror(-status));
     if (!log || status < 0)
         compaction_search_later(storage);
 }

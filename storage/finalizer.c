@@ -14,6 +14,7 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "storage/read.h"
 #include "storage/segment/footer.h"
@@ -108,7 +109,7 @@ static void finalizer_job_fail(struct finalizer_job *job)
         "%s-%" PRId32 ": can't write a footer for the segment that starts at offset %" PRId64
         ": %s",
         log->topic->name, log->partition, segment->meta.base_offset,
-        job->status == -EBADMSG ? "it is damaged" : strerrordesc_np(-job->status));
+        job->status == -EBADMSG ? "it is damaged" : c_strerror(-job->status));
 }
 
 static void finalizer_timer_fired(struct timer *timer)

@@ -21,6 +21,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "storage/storage_internal.h"
 #include "storage/wal/durability_rules.h"
@@ -137,7 +138,7 @@ static void large_write_done(struct work_job *work)
     else if (status < 0)
         platform_log(storage->platform, LOG_ERROR,
             "%s: can't write a record batch of %zu bytes: %s", large->path, large->batch.len,
-            strerrordesc_np(-status));
+            c_strerror(-status));
     if (status == 0 && large->cancelled)
         large_remove_file(large);
     if (large->cancelled)

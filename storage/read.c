@@ -23,6 +23,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "storage/segment/file_range.h"
 #include "storage/storage_internal.h"
@@ -350,7 +351,7 @@ static void segment_log_error(struct segment *segment, int status)
     platform_log(log->body->storage->platform, LOG_ERROR,
         "%s-%d: can't read the segment that starts at offset %lld: %s", log->topic->name,
         log->partition, (long long)segment->meta.base_offset,
-        status == -EBADMSG ? "damaged" : strerrordesc_np(-status));
+        status == -EBADMSG ? "damaged" : c_strerror(-status));
 }
 
 static void read_job_done(struct work_job *work)

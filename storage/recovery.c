@@ -29,6 +29,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "storage/checkpoint_file.h"
 #include "storage/listing.h"
@@ -106,7 +107,7 @@ static int directory_make(struct storage *storage)
         return 0;
     if (status < 0)
         platform_log(storage->platform, LOG_ERROR, "can't make the data directory %s: %s",
-            storage->dir, strerrordesc_np(-status));
+            storage->dir, c_strerror(-status));
     return status;
 }
 
@@ -136,8 +137,7 @@ static int directory_lock(struct storage *storage)
     if (status == -EBUSY)
         platform_log(storage->platform, LOG_ERROR, "%s is in use by another process", storage->dir);
     else if (status < 0)
-        platform_log(
-            storage->platform, LOG_ERROR, "can't lock %s: %s", path, strerrordesc_np(-status));
+        platform_log(storage->platform, LOG_ERROR, "can't lock %s: %s", path, c_strerror(-status));
     mem_free(path);
     return status;
 }
@@ -158,8 +158,8 @@ static int directory_list(struct recovery *recovery)
     struct storage *storage = recovery->storage;
     int status = listing_read(&recovery->files, recovery->disk, storage->dir);
     if (status < 0)
-        platform_log(storage->platform, LOG_ERROR, "can't list %s: %s", storage->dir,
-            strerrordesc_np(-status));
+        platform_log(
+            storage->platform, LOG_ERROR, "can't list %s: %s", storage->dir, c_strerror(-status));
     if (recovery->files.count)
         qsort(recovery->files.names, recovery->files.count, sizeof(*recovery->files.names),
             recovery_compare_names);
@@ -242,8 +242,8 @@ static int directory_create(struct recovery *recovery)
     if (status == 0 && DURABILITY_RULE(FORMAT_DIR_SYNC))
         status = disk->table->sync_dir(disk, storage->dir);
     if (status < 0)
-        platform_log(storage->platform, LOG_ERROR, "can't set up %s: %s", storage->dir,
-            strerrordesc_np(-status));
+        platform_log(
+            storage->platform, LOG_ERROR, "can't set up %s: %s", storage->dir, c_strerror(-status));
     return status;
 }
 
@@ -263,8 +263,7 @@ static int format_read(struct recovery *recovery, char text[FORMAT_TEXT_MAX + 1]
         disk->table->close(file);
     }
     if (status < 0)
-        platform_log(
-            storage->platform, LOG_ERROR, "can't read %s: %s", path, strerrordesc_np(-status));
+        platform_log(storage->platform, LOG_ERROR, "can't read %s: %s", path, c_strerror(-status));
     mem_free(path);
     return status;
 }
@@ -330,8 +329,7 @@ static int format_upgrade(struct storage *storage, const char *text)
         disk->table->close(file);
     }
     if (status < 0)
-        platform_log(
-            storage->platform, LOG_ERROR, "can't write %s: %s", path, strerrordesc_np(-status));
+        platform_log(storage->platform, LOG_ERROR, "can't write %s: %s", path, c_strerror(-status));
     else
         platform_log(
             storage->platform, LOG_INFO, "%s has format %d now", storage->dir, STORAGE_FORMAT);
@@ -368,7 +366,7 @@ static int recovery_load_checkpoint(struct recovery *recovery, bool *ret_clean)
     if (status < 0)
         platform_log(storage->platform, LOG_ERROR,
             "%s: can't read a checkpoint (meta.a, meta.b): %s", storage->dir,
-            status == -EUCLEAN ? "damaged" : strerrordesc_np(-status));
+            status == -EUCLEAN ? "damaged" : c_strerror(-status));
     return status;
 }
 
@@ -396,7 +394,7 @@ static int replay_run_flush(struct recovery *recovery, struct replay_run *run)
     if (status < 0)
         platform_log(recovery->storage->platform, LOG_ERROR,
             "%s-%" PRId32 ": can't write %zu recovered bytes to its segment: %s", log->topic->name,
-            log->partition, run->bytes.len, strerrordesc_np(-status));
+            log->partition, run->bytes.len, c_strerror(-status));
     replay_run_free(recovery, run);
     return status;
 }
@@ -731,7 +729,7 @@ static int recovery_commit_start(struct storage *storage)
     int status = log_commit(storage, writes);
     if (status < 0)
         platform_log(storage->platform, LOG_ERROR, "%s: can't write to the write-ahead log: %s",
-            storage->dir, strerrordesc_np(-status));
+            storage->dir, c_strerror(-status));
     storage->start_lsn = writes->end_lsn;
     /* Metadata responses contain the leader epoch and wait for topic->lsn. So clients see the new
      * epoch only after it is durable. */

@@ -11,12 +11,12 @@
  */
 #include "storage/removal.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "storage/listing.h"
 #include "storage/storage_internal.h"
@@ -62,7 +62,7 @@ static bool is_segment_name(const char *name, struct segment_name *ret)
 {
     char *end;
     for (int i = 0; i < OFFSET_DIGITS; i++) {
-        if (!isdigit((unsigned char)name[i]))
+        if (!c_isdigit((unsigned char)name[i]))
             return false;
     }
     *ret = (struct segment_name){ .offset = strtoll(name, NULL, 10) };
@@ -177,7 +177,7 @@ static void removal_done(struct work_job *work)
     storage->removals.running = NULL;
     if (removal->status < 0 && removal->status != -ENOENT)
         platform_log(storage->platform, LOG_WARNING, "can't remove %s: %s", removal->path,
-            strerrordesc_np(-removal->status));
+            c_strerror(-removal->status));
     if (removal->removed && !removal->whole)
         platform_log(storage->platform, LOG_INFO,
             "%s: removed %" PRIu64 " orphaned files after an unclean stop", removal->path,

@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "storage/storage_internal.h"
 
@@ -67,8 +68,7 @@ int reserve_prepare(struct storage *storage, bool named)
     if (status == 0)
         status = disk->table->space(disk, storage->dir, &space);
     if (status < 0)
-        platform_log(
-            storage->platform, LOG_WARNING, "can't use %s: %s", path, strerrordesc_np(-status));
+        platform_log(storage->platform, LOG_WARNING, "can't use %s: %s", path, c_strerror(-status));
     mem_free(path);
     if (status < 0)
         return 0;

@@ -11,6 +11,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "storage/completion.h"
 #include "storage/measures.h"
@@ -237,7 +238,7 @@ static int space_min(struct storage *storage)
     int status = storage->disk->space(storage->platform->disk, storage->dir, &space);
     if (status < 0) {
         platform_log(storage->platform, LOG_ERROR, "can't read the free disk space of %s: %s",
-            storage->dir, strerrordesc_np(-status));
+            storage->dir, c_strerror(-status));
         return status;
     }
     uint64_t min = storage->config.disk_free_min;

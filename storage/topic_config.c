@@ -14,8 +14,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
+#include "protocol/base/c_locale.h"
 #include "protocol/compress.h"
 
 /* ---- parsers and printers of types ----------------------------------------------------------- */
@@ -33,8 +33,8 @@ static int parse_whole(const char *text, int64_t low, int64_t high, int64_t *ret
 
 static int config_parse_bool(const char *text, bool *ret)
 {
-    bool is_true = strcasecmp(text, "true") == 0;
-    if (!is_true && strcasecmp(text, "false") != 0)
+    bool is_true = c_strcasecmp(text, "true") == 0;
+    if (!is_true && c_strcasecmp(text, "false") != 0)
         return -EINVAL;
     *ret = is_true;
     return 0;
@@ -159,7 +159,7 @@ WORD_KEY(durability, durability_words)
 WORD_KEY(timestamp_type, timestamp_words)
 IDLE_KEY(remote_bool, check_bool(text), "false")
 IDLE_KEY(local_retention, check_whole(text, -2), "-2")
-IDLE_KEY(remote_enable, strcasecmp(text, "false") == 0 ? 0 : -EINVAL, "false")
+IDLE_KEY(remote_enable, c_strcasecmp(text, "false") == 0 ? 0 : -EINVAL, "false")
 IDLE_KEY(throttled_replicas, check_replicas(text), "")
 
 /* Accept -1 (the codec's default) or 1 to 9. */
@@ -182,7 +182,7 @@ static int parse_min_cleanable_dirty_ratio(struct topic_config *config, const ch
 {
     char *end;
     errno = 0;
-    double value = strtod(text, &end);
+    double value = c_strtod(text, &end);
     if (end == text || *end != '\0' || errno != 0 || isnan(value) || value < 0 || value > 1)
         return -EINVAL;
     config->min_cleanable_dirty_ratio = value;
@@ -192,7 +192,8 @@ static int parse_min_cleanable_dirty_ratio(struct topic_config *config, const ch
 static void print_min_cleanable_dirty_ratio(
     const struct topic_config *config, char *to, size_t size)
 {
-    (void)snprintf(to, size, "%.15g", config->min_cleanable_dirty_ratio);
+    (void)snprintf(
+        to, size, "%s", c_format_double("%.15g", config->min_cleanable_dirty_ratio).text);
 }
 
 /* Accept "producer" (batches keep the codec of their producer), "uncompressed", or the name of a

@@ -18,6 +18,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "storage/reserve.h"
 #include "storage/storage_internal.h"
@@ -172,7 +173,7 @@ void writeback_disk_full(struct storage *storage, int status)
     if (!storage->writeback.full)
         platform_log(storage->platform, LOG_ERROR,
             "the disk of %s is full (%s): appends are refused until it has free space",
-            storage->dir, status ? strerrordesc_np(-status) : "too little free space");
+            storage->dir, status ? c_strerror(-status) : "too little free space");
     storage->writeback.call_space_hook |= !storage->writeback.full;
     storage->writeback.full = true;
     storage->writeback.paused |= status != 0;
@@ -429,7 +430,7 @@ int writeback_truncate_files(struct storage *storage)
             platform_log(storage->platform, LOG_ERROR,
                 "%s-%d: can't truncate the segment file that starts at offset %lld: %s",
                 segment->log->topic->name, segment->log->partition,
-                (long long)segment->meta.base_offset, strerrordesc_np(-status));
+                (long long)segment->meta.base_offset, c_strerror(-status));
             return status;
         }
         segment->found = 0;

@@ -12,6 +12,7 @@ import pathlib
 import re
 import sys
 import tempfile
+from collections.abc import Iterator
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 
@@ -65,6 +66,24 @@ BANNED = [
     ("strcpy strcat sprintf vsprintf gets strtok atoi atol atof alloca setjmp longjmp", "never safe enough", HOUSE),
 ]
 
+# Calls that depend on the locale, and what to use. A program that contains the library can have any locale. The
+# programs in tools/ have the locale "C", because nothing calls setlocale.
+LOCALE_CALLS = [
+    ("isalnum isalpha isblank iscntrl isdigit isgraph islower isprint ispunct isspace isupper isxdigit tolower toupper "
+     "strcasecmp strncasecmp strcasestr strtod strtof strtold strfromd strfromf gcvt strerror strerror_r strsignal "
+     "perror", "use protocol/base/c_locale.h"),
+    ("json_loads json_loadb json_loadf json_loadfd json_load_file json_load_callback json_dumps json_dumpb json_dumpf "
+     "json_dumpfd json_dump_file json_dump_callback", "use broker/config/json_text.h"),
+    ("scanf sscanf fscanf vscanf vsscanf vfscanf strftime strptime strcoll strxfrm alphasort fnmatch glob localeconv "
+     "nl_langinfo mblen mbrlen mbtowc mbrtowc mbstowcs mbsrtowcs wctomb wcrtomb wcstombs wcsrtombs btowc wctob wcwidth "
+     "wcswidth wcscoll wcscasecmp iswalnum iswalpha iswdigit iswlower iswprint iswspace iswupper towlower towupper "
+     "pcre2_maketables", "depends on the locale"),
+]
+# These may stand between c_locale_begin and c_locale_end.
+C_LOCALE_CALLS = "regcomp regexec regerror dlerror gai_strerror"
+# Conversions of printf for reals, for wide characters and for errno, and the flag for thousands.
+LOCALE_CONVERSION = re.compile(r"%[-+ #0]*(?:'|[\d*]*(?:\.[\d*]*)?(?:[lL]?[aAeEfFgG]|l[cs]|m))")
+
 # (rule, path or path:name) -> reason
 EXEMPT = {
     ("globals", "processors/include/millrace/processor.h"): "MR_MODULE fills in the declarations of a plugin",
@@ -87,6 +106,8 @@ EXEMPT = {
     ("calls", "processors/isolation/sandbox.c"): "writes a file in /proc; ends a worker process",
     ("calls", "processors/isolation/worker_main.c"): "ends a worker process without destructors of its plugin",
     ("calls", "processors/isolation/shared.c"): "gives shared memory its size",
+    ("locale", "protocol/base/c_locale.c"): "calls them in the locale C",
+    ("locale", "broker/config/json_text.c"): "jansson gets no reals",
 }
 
 # Folders of files that are no source code, or copies of earlier versions.
@@ -109,6 +130,9 @@ class File:
         self.code = strip_comments(self.text).splitlines() if self.is_c else []
 
 
+COMMENT_OR_STRING = re.compile(r'/\*.*?\*/|//[^\n]*|"(?:\\.|[^"\\\n])*"|\'(?:\\.|[^\'\\\n])*\'', re.S)
+
+
 def strip_comments(text):
     """C without comments and without the insides of strings; the lines stay where they are."""
     def blank(match):
@@ -116,8 +140,7 @@ def strip_comments(text):
         if piece[0] in "\"'":
             return piece[0] + piece[0]
         return "\n" * piece.count("\n")
-    pattern = r'/\*.*?\*/|//[^\n]*|"(?:\\.|[^"\\\n])*"|\'(?:\\.|[^\'\\\n])*\''
-    return re.sub(pattern, blank, text, flags=re.S)
+    return COMMENT_OR_STRING.sub(blank, text)
 
 
 def read_tree(root):
@@ -186,6 +209,37 @@ def rule_calls(root, files):
                 why, folders = table[match.group(1)]
                 if file.folder in folders:
                     yield file.path, number, f"{match.group(1)}(): {why}"
+
+
+def locale_calls(file: File) -> Iterator[tuple[int, str]]:
+    reasons = {"setlocale": "the locale belongs to the program"}
+    if file.folder in LIBRARY:
+        reasons |= {name: why for names, why in LOCALE_CALLS for name in names.split()}
+    in_c_locale = False
+    for number, line in enumerate(file.code, 1):
+        for name in re.findall(r"(?<![\w.>])(\w+)\s*\(", line):
+            if name in ("c_locale_begin", "c_locale_end"):
+                in_c_locale = name == "c_locale_begin"
+            elif name in reasons:
+                yield number, f"{name}(): {reasons[name]}"
+            elif name in C_LOCALE_CALLS.split() and file.folder in LIBRARY and not in_c_locale:
+                yield number, f"{name}(): call it between c_locale_begin and c_locale_end"
+
+
+def locale_conversions(file: File) -> Iterator[tuple[int, str]]:
+    for string in COMMENT_OR_STRING.finditer(file.text) if file.folder in LIBRARY else ():
+        text = string.group(0).replace("%%", "")
+        found = text.startswith('"') and "%Y" not in text and LOCALE_CONVERSION.search(text)  # %Y: a format of dates
+        if found and not file.text[:string.start()].rstrip().endswith("c_format_double("):
+            yield file.text.count("\n", 0, string.start()) + 1, f"{found.group(0)}: use protocol/base/c_locale.h"
+
+
+def rule_locale(root: pathlib.Path, files: list[File]) -> Iterator[tuple[str, int, str]]:
+    """nothing depends on the locale"""
+    for file in files:
+        if file.is_c and not file.is_plugin and file.folder in HOUSE and "/examples/" not in file.path:
+            for number, text in (*locale_calls(file), *locale_conversions(file)):
+                yield file.path, number, text
 
 
 def rule_functions(root, files):
@@ -284,8 +338,8 @@ def rule_headers_told(root, files):
             yield file.path, 1, "the first line is no comment"
 
 
-RULES = [rule_arrows, rule_libraries, rule_calls, rule_functions, rule_columns, rule_guards, rule_globals,
-         rule_typedefs, rule_top_level, rule_readmes, rule_leftovers, rule_headers_told]
+RULES = [rule_arrows, rule_libraries, rule_calls, rule_locale, rule_functions, rule_columns, rule_guards,
+         rule_globals, rule_typedefs, rule_top_level, rule_readmes, rule_leftovers, rule_headers_told]
 
 
 def broken(root, rule, files, used):
@@ -321,6 +375,7 @@ PLANTED = {
     "arrows": ("storage/a.c", '/* a */\n#include "broker/b.h"\n'),
     "libraries": ("protocol/a.c", "/* a */\n#include <uv.h>\n"),
     "calls": ("storage/a.c", "/* a */\nvoid f(void)\n{\n    g(malloc(1));\n}\n"),
+    "locale": ("storage/a.c", "/* a */\nvoid f(void)\n{\n    g(strtod(a, 0));\n}\n"),
     "functions": ("storage/a.c", "/* a */\nvoid f(void)\n{\n" + "    g();\n" * 71 + "}\n"),
     "columns": ("storage/a.c", "/* " + "a" * 100 + " */\n"),
     "guards": ("storage/a.h", "/* a */\n#ifndef B_H\n#define B_H\n#endif\n"),
@@ -332,9 +387,16 @@ PLANTED = {
     "headers_told": ("storage/a.c", "int a(void);\n"),
 }
 PLANTED_LAYER = ("arrows", ("broker/config/a.c", '/* a */\n#include "broker/groups/b.h"\n'))
+PLANTED_LOCALE = [("locale", (path, f"/* a */\nvoid f(void)\n{{\n    {code}\n}}\n")) for path, code in [
+    ("broker/a.c", 'out_printf(a, "%s is %.2f", b, c);'),
+    ("broker/a.c", "json_dumpb(a, 0, 0, 0);"),
+    ("broker/a.c", "a = c_locale_begin(); c_locale_end(a); regexec(b);"),
+    ("tools/a.c", 'setlocale(LC_ALL, "");'),
+]]
 CLEAN = ("storage/a.c", '/* a */\n#include "protocol/base/mem.h"\nstatic const int one = 1;\n'
          'void f(void)\n{\n    mem_free(0); /* free() and "malloc(" in a comment */\n    t->free("open(");\n'
-         + "    g();\n" * 68 + "}\n")
+         '    a = c_locale_begin(); regexec(c_format_double("%g", b), "100%% full"); c_locale_end(a);\n'
+         + "    g();\n" * 67 + "}\n")
 
 
 def tree_with(directory, planted):
@@ -349,7 +411,7 @@ def tree_with(directory, planted):
 
 
 def self_test():
-    cases = [*PLANTED.items(), PLANTED_LAYER, ("nothing", CLEAN)]
+    cases = [*PLANTED.items(), PLANTED_LAYER, *PLANTED_LOCALE, ("nothing", CLEAN)]
     good = True
     print(f"1..{len(cases)}")
     for number, (expected, planted) in enumerate(cases, 1):

@@ -8,6 +8,7 @@
 #include <openssl/err.h>
 #include <openssl/param_build.h>
 
+#include "broker/config/json_text.h"
 #include "protocol/base/base64.h"
 #include "protocol/base/mem.h"
 
@@ -159,9 +160,8 @@ int jwks_read(struct bytes text, struct jwks *ret, struct out *why)
 {
     json_error_t error;
     *ret = (struct jwks){ 0 };
-    json_t *root = text.len <= JWKS_SIZE_MAX ? json_loadb((const char *)text.data, text.len,
-                                                   JSON_REJECT_DUPLICATES, &error)
-                                             : NULL;
+    json_t *root =
+        text.len <= JWKS_SIZE_MAX ? json_text_read(text, JSON_REJECT_DUPLICATES, &error) : NULL;
     const json_t *list = json_object_get(root, "keys"), *jwk;
     size_t i;
     if (json_array_size(list) <= JWKS_KEYS_MAX)

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "storage/platform/http_client.h"
 #include "storage/platform/read_file.h"
@@ -30,7 +31,7 @@ static int jwks_read_file(const char *path, struct out *text, struct out *why)
     if (status == -EFBIG)
         out_printf(why, "it has more than %d bytes", JWKS_SIZE_MAX);
     else if (status)
-        out_text(why, strerror(-status));
+        out_text(why, c_strerror(-status));
     return status;
 }
 
@@ -50,7 +51,7 @@ static int jwks_fetch(
     if (!status)
         status = http_client_send(&client, &request, error, sizeof(error));
     if (status)
-        out_text(why, status == -ENOMEM ? strerror(ENOMEM) : error);
+        out_text(why, status == -ENOMEM ? c_strerror(ENOMEM) : error);
     else if (request.code != HTTP_OK)
         out_printf(why, "the status of the response is %ld", request.code);
     return status || request.code == HTTP_OK ? status : -EIO;

@@ -14,7 +14,9 @@
 #include <openssl/err.h>
 #include <openssl/rsa.h>
 
+#include "broker/config/json_text.h"
 #include "protocol/base/base64.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 
 enum {
@@ -73,7 +75,7 @@ static json_t *jwt_parse(struct bytes part)
     json_t *json = NULL;
     uint8_t *text = mem_alloc(part.len + 1);
     if (base64_read_url(part, text, &len) == 0)
-        json = json_loadb((const char *)text, len, JSON_REJECT_DUPLICATES, NULL);
+        json = json_text_read(bytes_of(text, len), JSON_REJECT_DUPLICATES, NULL);
     mem_free(text);
     if (json_is_object(json))
         return json;
@@ -90,14 +92,14 @@ static const struct algorithm *jwt_algorithm(const json_t *header, const char **
     const char *content = json_string_value(json_object_get(header, "cty"));
     const json_t *encoded = json_object_get(header, "b64");
     if (json_object_get(header, "crit") || (encoded && !json_is_true(encoded)) ||
-        (content && strcasecmp(content, "JWT") == 0)) {
+        (content && c_strcasecmp(content, "JWT") == 0)) {
         *ret_why = "the header of the token needs an extension that is not implemented";
         return NULL;
     }
     for (size_t i = 0; name && i < ARRAY_COUNT(algorithms); i++)
         if (strcmp(name, algorithms[i].name) == 0)
             return &algorithms[i];
-    *ret_why = name && strcasecmp(name, "none") == 0
+    *ret_why = name && c_strcasecmp(name, "none") == 0
                    ? "the token is not signed"
                    : "the token has no signature of the kinds RS, PS and ES";
     return NULL;

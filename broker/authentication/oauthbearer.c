@@ -1,9 +1,9 @@
 /* See oauthbearer.h. */
 #include "broker/authentication/oauthbearer.h"
 
-#include <ctype.h>
 #include <errno.h>
-#include <strings.h>
+
+#include "protocol/base/c_locale.h"
 
 enum { SEPARATOR = 1 };
 
@@ -23,7 +23,7 @@ static bool message_read_token(struct bytes value, struct bytes *ret)
 {
     static const char scheme[] = "Bearer ";
     static const size_t len = sizeof(scheme) - 1;
-    if (value.len <= len || strncasecmp((const char *)value.data, scheme, len) != 0)
+    if (value.len <= len || c_strncasecmp((const char *)value.data, scheme, len) != 0)
         return false;
     value = bytes_of(value.data + len, value.len - len);
     while (value.len && value.data[0] == ' ')
@@ -42,7 +42,7 @@ static bool message_cut_pair(struct bytes pair, struct bytes *name, struct bytes
     if (!message_cut(value, '=', name) || name->len == 0 || value->len == 0)
         return false;
     for (size_t i = 0; i < name->len; i++)
-        if (!isalpha(name->data[i]) || name->data[i] >= 0x80)
+        if (!c_isalpha(name->data[i]) || name->data[i] >= 0x80)
             return false;
     for (size_t i = 0; i < value->len; i++)
         if (value->data[i] == 0 || value->data[i] >= 0x7f ||

@@ -1,14 +1,13 @@
 /* See scram.h. */
 #include "broker/authentication/scram.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
-#include <strings.h>
 
 #include "protocol/base/base64.h"
+#include "protocol/base/c_locale.h"
 
 /* ---- keys ---- */
 
@@ -134,11 +133,11 @@ static int scram_read_extensions(struct scram_exchange *exchange, struct bytes r
         struct bytes name = bytes_of(rest.data, (size_t)(equals - rest.data));
         struct bytes value = bytes_of(equals + 1, len - name.len - 1);
         for (size_t i = 0; i < name.len; i++)
-            if (!isalpha(name.data[i]))
+            if (!c_isalpha(name.data[i]))
                 return -EBADMSG;
         if (bytes_equal_text(name, "tokenauth"))
             exchange->by_token =
-                value.len == 4 && strncasecmp((const char *)value.data, "true", 4) == 0;
+                value.len == 4 && c_strncasecmp((const char *)value.data, "true", 4) == 0;
         rest = bytes_of(rest.data + len + 1, comma ? rest.len - len - 1 : 0);
     } while (comma);
     return 0;

@@ -20,6 +20,7 @@
 #include "broker/request/client_log.h"
 #include "broker/request/connection.h"
 #include "broker/request/request.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/messages.h"
 
 enum { LINE_MAX_BYTES = 600 }; /* a line that is longer gets no more changes */
@@ -289,7 +290,7 @@ static void add_limits(
         if (entry->ops[i].remove)
             out_text(text, " removed");
         else
-            out_printf(text, "=%g", entry->ops[i].value);
+            out_printf(text, "=%s", c_format_double("%g", entry->ops[i].value).text);
     }
 }
 

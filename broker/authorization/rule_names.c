@@ -1,9 +1,8 @@
 /* See rule_names.h. */
 #include "broker/authorization/rule_names.h"
 
-#include <ctype.h>
-
 #include "broker/request/client_log.h"
+#include "protocol/base/c_locale.h"
 
 struct name {
     int32_t value;
@@ -56,7 +55,7 @@ static int next_letter(const char **at)
 {
     while (**at == '-' || **at == '_' || **at == ' ')
         (*at)++;
-    return **at ? tolower((unsigned char)*(*at)++) : 0;
+    return **at ? c_tolower((unsigned char)*(*at)++) : 0;
 }
 
 static bool same_name(const char *a, const char *b)

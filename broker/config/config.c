@@ -15,10 +15,10 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <strings.h>
 #include <unistd.h>
 
 #include "broker/config/config_table.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/url_passwords.h"
 #include "storage/platform/platform.h"
@@ -231,7 +231,7 @@ static void config_store_value(
         mem_free(*(char **)to);
         *(char **)to = text && *text ? mem_strdup(text) : NULL;
         return;
-    case STORE_DOUBLE: *(double *)to = text ? strtod(text, NULL) : 0; return;
+    case STORE_DOUBLE: *(double *)to = text ? c_strtod(text, NULL) : 0; return;
     case STORE_BOOL: *(bool *)to = text && strcmp(text, "true") == 0; return;
     case STORE_INT32:
     case STORE_INT64: break;
@@ -509,9 +509,9 @@ static void config_finish_groups(struct broker_config *config, struct config_rep
     struct config_setting given = config_setting(config, "group.consumer.assignors");
     const char *policy = config_setting(config, "group.consumer.migration.policy").text;
     config->group_consumer_upgrade =
-        strcasecmp(policy, "upgrade") == 0 || strcasecmp(policy, "bidirectional") == 0;
+        c_strcasecmp(policy, "upgrade") == 0 || c_strcasecmp(policy, "bidirectional") == 0;
     config->group_consumer_downgrade =
-        strcasecmp(policy, "downgrade") == 0 || strcasecmp(policy, "bidirectional") == 0;
+        c_strcasecmp(policy, "downgrade") == 0 || c_strcasecmp(policy, "bidirectional") == 0;
     if (config->group_initial_rebalance_delay_ms < 0)
         config->group_initial_rebalance_delay_ms = 0;
     text_list_split(&assignors, given.text ? given.text : "");

@@ -7,10 +7,10 @@
  *     CLUSTER_ID                cluster.id; KAFKA_CLUSTER_ID wins
  *     KAFKA_KRAFT_CLUSTER_ID    cluster.id; KAFKA_CLUSTER_ID wins
  */
-#include <ctype.h>
 #include <string.h>
 
 #include "broker/config/config_table.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 
 static const char cluster_id[] = "CLUSTER_ID", kraft_cluster_id[] = "KAFKA_KRAFT_CLUSTER_ID";
@@ -29,7 +29,7 @@ static bool variable_is_kubernetes(struct bytes name, const char *value)
     const char *port = memmem(name.data, name.len, "_PORT_", 6);
     return memmem(name.data, name.len, "_SERVICE_HOST", 13) ||
            memmem(name.data, name.len, "_SERVICE_PORT", 13) ||
-           (port && isdigit((unsigned char)port[6])) || strncmp(value, "tcp://", 6) == 0 ||
+           (port && c_isdigit((unsigned char)port[6])) || strncmp(value, "tcp://", 6) == 0 ||
            strncmp(value, "udp://", 6) == 0;
 }
 

@@ -9,13 +9,12 @@
  * A listener without an advertised address gives each client the address that it connected to. The
  * wildcards 0.0.0.0 and [::] are never advertised.
  */
-#include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <strings.h>
 
 #include "broker/config/config_table.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 
 /* Values of controller.listener.names and listener.security.protocol.map. */
@@ -39,7 +38,7 @@ static void listener_address_done(struct address *address)
 static bool listener_name_is_valid(const char *name, size_t len)
 {
     for (size_t i = 0; i < len; i++) {
-        if (!isalnum((unsigned char)name[i]) && !strchr("_-.", name[i]))
+        if (!c_isalnum((unsigned char)name[i]) && !strchr("_-.", name[i]))
             return false;
     }
     return len > 0;
@@ -49,7 +48,7 @@ static char *listener_upper(const char *text, size_t len)
 {
     char *copy = mem_strndup(text, len);
     for (char *at = copy; *at; at++)
-        *at = (char)toupper((unsigned char)*at);
+        *at = (char)c_toupper((unsigned char)*at);
     return copy;
 }
 
@@ -65,7 +64,7 @@ int config_parse_address(const char *text, char **ret_host, int32_t *ret_port)
         len -= 2;
     }
     for (size_t i = 0; i < len; i++) {
-        if (!isalnum((unsigned char)text[i]) && !strchr("-._:%", text[i]))
+        if (!c_isalnum((unsigned char)text[i]) && !strchr("-._:%", text[i]))
             return -EINVAL;
     }
     *ret_host = mem_strndup(text, len);
@@ -94,7 +93,7 @@ bool host_is_wildcard(const char *host)
 static bool listener_is_controller(const struct names *names, const char *name)
 {
     for (size_t i = 0; i < names->controllers.count; i++) {
-        if (strcasecmp(names->controllers.items[i], name) == 0)
+        if (c_strcasecmp(names->controllers.items[i], name) == 0)
             return true;
     }
     return false;
@@ -113,7 +112,7 @@ static const char *listener_protocol_named(const char *text)
 {
     static const char *const known[] = { "PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL" };
     for (size_t i = 0; i < ARRAY_COUNT(known); i++) {
-        if (strcasecmp(known[i], text) == 0)
+        if (c_strcasecmp(known[i], text) == 0)
             return known[i];
     }
     return NULL;
@@ -125,7 +124,7 @@ static const char *listener_protocol(const struct names *names, const char *list
     size_t len = strlen(listener);
     for (size_t i = 0; i < names->map.count; i++) {
         const char *entry = names->map.items[i];
-        if (strncasecmp(entry, listener, len) == 0 && entry[len] == ':')
+        if (c_strncasecmp(entry, listener, len) == 0 && entry[len] == ':')
             return listener_protocol_named(entry + len + 1);
     }
     return listener_protocol_named(listener);
@@ -190,7 +189,7 @@ static bool listener_add(struct broker_config *config, const struct names *names
 
 static bool listener_is_local(const char *host)
 {
-    return strcasecmp(host, "localhost") == 0 || strncmp(host, "127.", 4) == 0 ||
+    return c_strcasecmp(host, "localhost") == 0 || strncmp(host, "127.", 4) == 0 ||
            strcmp(host, "::1") == 0;
 }
 
@@ -305,7 +304,7 @@ static const char *listener_own_key(const struct listener_config *listener, cons
     static const size_t prefix = sizeof("listener.name.") - 1;
     size_t len = strlen(listener->name);
     bool own = strncmp(name, "listener.name.", prefix) == 0 &&
-               strncasecmp(name + prefix, listener->name, len) == 0 && name[prefix + len] == '.';
+               c_strncasecmp(name + prefix, listener->name, len) == 0 && name[prefix + len] == '.';
     return own ? name + prefix + len + 1 : NULL;
 }
 

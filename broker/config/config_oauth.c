@@ -6,10 +6,10 @@
  * verifies signatures, so it needs a JWKS, and refuses the classes that do without.
  */
 #include <errno.h>
-#include <strings.h>
 
 #include "broker/config/config_table.h"
 #include "broker/config/jaas.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 
 static struct login_value oauth_value(
@@ -69,15 +69,15 @@ static void oauth_set_keys(
         return;
     }
     oauth->keys_url = mem_strdup(given.text);
-    if (strncasecmp(given.text, "file:", strlen("file:")) == 0)
+    if (c_strncasecmp(given.text, "file:", strlen("file:")) == 0)
         oauth->keys_path = oauth_path(given.text);
-    else if (strncasecmp(given.text, "http://", strlen("http://")) == 0)
+    else if (c_strncasecmp(given.text, "http://", strlen("http://")) == 0)
         out_printf(&report->warnings,
             "listener %s: the keys that verify tokens come by http:, so anyone on the way can "
             "replace them; use https:\n",
             listener->name);
-    if (!oauth->keys_path && strncasecmp(given.text, "http://", strlen("http://")) != 0 &&
-        strncasecmp(given.text, "https://", strlen("https://")) != 0)
+    if (!oauth->keys_path && c_strncasecmp(given.text, "http://", strlen("http://")) != 0 &&
+        c_strncasecmp(given.text, "https://", strlen("https://")) != 0)
         /* Without a scheme, config_error would not find a password. */
         config_error(report, given.where, given.key, strchr(given.text, '@') ? NULL : given.text,
             "expected https://HOST/PATH, http://HOST/PATH or file:///PATH");

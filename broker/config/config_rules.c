@@ -8,9 +8,9 @@
  */
 #include <stdio.h>
 #include <string.h>
-#include <strings.h>
 
 #include "broker/config/config_table.h"
+#include "protocol/base/c_locale.h"
 
 enum relation { AT_LEAST, AT_MOST, ABOVE, BELOW };
 
@@ -191,9 +191,9 @@ static void rule_check_controllers(const struct broker_config *config, struct co
     text_list_split(&entries, map.text);
     for (size_t i = 0; i < names.count; i++) {
         size_t len = strlen(names.items[i]);
-        bool found = !map.set && strcasecmp(names.items[i], "CONTROLLER") == 0;
+        bool found = !map.set && c_strcasecmp(names.items[i], "CONTROLLER") == 0;
         for (size_t k = 0; k < entries.count; k++)
-            found |= strncasecmp(entries.items[k], names.items[i], len) == 0 &&
+            found |= c_strncasecmp(entries.items[k], names.items[i], len) == 0 &&
                      entries.items[k][len] == ':';
         if (!found)
             rule_warn(report, given, "controller.listener.names",

@@ -11,13 +11,12 @@
  * Mechanisms that are not implemented are refused, and not left out: a client that needs one would
  * get an error that does not name the reason.
  */
-#include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
-#include <strings.h>
 
 #include "broker/config/config_table.h"
 #include "broker/config/jaas.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 
 enum { KEY_SIZE = 128 };
@@ -61,7 +60,7 @@ static struct login_value mechanism_value(struct broker_config *config,
     int len = snprintf(name, sizeof(name), "%s.%s", mechanism_names[mechanism], key);
     CHECK(len > 0 && (size_t)len < sizeof(name));
     for (size_t i = 0; i < strlen(mechanism_names[mechanism]); i++)
-        name[i] = (char)tolower((unsigned char)name[i]);
+        name[i] = (char)c_tolower((unsigned char)name[i]);
     return login_value(config, listener, name);
 }
 

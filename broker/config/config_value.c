@@ -6,13 +6,12 @@
  * bytes; s, min, h, d for milliseconds. The normal form is the plain number, which is what Kafka's
  * tools expect.
  */
-#include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
-#include <strings.h>
 
 #include "broker/config/config_table.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 
 struct unit_name {
@@ -55,7 +54,7 @@ static int value_apply_unit(const struct unit_name *units, const char *text, int
     if (!*text)
         return 0;
     for (; units->suffix; units++) {
-        if (strcasecmp(units->suffix, text) == 0)
+        if (c_strcasecmp(units->suffix, text) == 0)
             return __builtin_mul_overflow(*number, units->factor, number) ? -EINVAL : 0;
     }
     return -EINVAL;
@@ -66,7 +65,7 @@ int config_number(const char *text, int64_t min, int64_t max, int64_t *ret_numbe
     char *end;
     errno = 0;
     int64_t number = strtoimax(text, &end, 10);
-    if (errno || end == text || *end || isspace((unsigned char)*text) || number < min ||
+    if (errno || end == text || *end || c_isspace((unsigned char)*text) || number < min ||
         number > max)
         return -EINVAL;
     *ret_number = number;
@@ -104,8 +103,8 @@ static int value_check_number(
 
 static int value_check_boolean(const char *text, char **ret_text, struct out *why)
 {
-    if (strcasecmp(text, "true") == 0 || strcasecmp(text, "false") == 0) {
-        *ret_text = mem_strdup(strcasecmp(text, "true") == 0 ? "true" : "false");
+    if (c_strcasecmp(text, "true") == 0 || c_strcasecmp(text, "false") == 0) {
+        *ret_text = mem_strdup(c_strcasecmp(text, "true") == 0 ? "true" : "false");
         return 0;
     }
     out_text(why, "not true or false");
@@ -115,7 +114,7 @@ static int value_check_boolean(const char *text, char **ret_text, struct out *wh
 static int value_check_double(const char *text, char **ret_text, struct out *why)
 {
     char *end;
-    (void)strtod(text, &end);
+    (void)c_strtod(text, &end);
     size_t len = (size_t)(end - text);
     if (len && (!*end || (strchr("fFdD", *end) && !end[1]))) { /* Java accepts 1.5f and 1.5d */
         *ret_text = mem_strndup(text, len);
@@ -133,7 +132,7 @@ static int value_check_choice(
     const char *at = key->allowed;
     while (at) {
         size_t len = strcspn(at, "|");
-        if (strlen(text) == len && strncasecmp(at, text, len) == 0) {
+        if (strlen(text) == len && c_strncasecmp(at, text, len) == 0) {
             *ret_text = mem_strndup(at, len);
             return 0;
         }
@@ -208,7 +207,7 @@ static int value_check_topic(const struct config_key *key, const char *text, str
 static int value_check_refused(const struct config_key *key, const char *text, struct out *why)
 {
     const char *harmless = key->default_text ? key->default_text : "";
-    if (!*text || strcasecmp(text, harmless) == 0)
+    if (!*text || c_strcasecmp(text, harmless) == 0)
         return 0;
     out_printf(why, "refused. %s", key->doc);
     return -EINVAL;
@@ -227,9 +226,9 @@ static int value_check_authorizer(const struct config_key *key, const char *text
 int config_value_check(
     const struct config_key *key, struct bytes value, char **ret_text, struct out *why)
 {
-    while (value.len && isspace(value.data[0]))
+    while (value.len && c_isspace(value.data[0]))
         value = bytes_of(value.data + 1, value.len - 1);
-    while (value.len && isspace(value.data[value.len - 1]))
+    while (value.len && c_isspace(value.data[value.len - 1]))
         value.len--;
     if (memchr(value.len ? (const char *)value.data : "", 0, value.len)) {
         out_text(why, "contains a NUL character");

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 
 struct reader {
@@ -133,7 +134,7 @@ int jaas_read(struct bytes text, struct jaas *ret)
         out_bytes(&ret->module, reader.word.data, reader.word.len);
         bool found = false, flag = read_word(&reader);
         for (size_t i = 0; i < ARRAY_COUNT(flags) && flag && !found; i++)
-            found = strcasecmp((const char *)reader.word.data, flags[i]) == 0;
+            found = c_strcasecmp((const char *)reader.word.data, flags[i]) == 0;
         if (found) /* this replaces reader.word */
             error = read_options(&reader, ret);
     }

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 
 #define GROUP_NUMBER(key_name, low, high, words)                                                   \
@@ -141,10 +142,12 @@ static int resource_check_offset_reset(const char *text, struct out *why)
     regex_t regex;
     if (strcmp(text, "earliest") == 0 || strcmp(text, "latest") == 0)
         return 0;
+    locale_t locale = c_locale_begin();
     CHECK(regcomp(&regex, pattern, REG_EXTENDED | REG_NOSUB) == 0);
     bool good = strlen(text) < 64 && regexec(&regex, text, 0, NULL, 0) == 0 &&
                 text[strlen(text) - 1] != 'P' && text[strlen(text) - 1] != 'T';
     regfree(&regex);
+    c_locale_end(locale);
     if (!good)
         out_text(
             why, "share.auto.offset.reset must be earliest, latest or by_duration:PnDTnHnMn.nS");

@@ -20,6 +20,7 @@
 #include "broker/request/internal_rows.h"
 #include "broker/request/request.h"
 #include "broker/request/response.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "protocol/codec.h"
 #include "protocol/error.h"
@@ -443,7 +444,7 @@ static bool filter_matches(const struct bytes *filter, int32_t count, const char
 {
     for (int32_t i = 0; i < count; i++) {
         if (filter[i].len == strlen(name) &&
-            strncasecmp((const char *)filter[i].data, name, filter[i].len) == 0)
+            c_strncasecmp((const char *)filter[i].data, name, filter[i].len) == 0)
             return true;
     }
     return count <= 0;

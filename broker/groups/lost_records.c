@@ -8,6 +8,7 @@
 #include "broker/request/broker.h"
 #include "broker/request/commit.h"
 #include "broker/request/committed_offset.h"
+#include "protocol/base/c_locale.h"
 #include "storage/storage.h"
 
 enum { LOG_LINES_MAX = 100 }; /* further offsets are lowered without a log line of their own */
@@ -56,5 +57,5 @@ void lost_records_lower_offsets(struct broker *broker)
     platform_log(broker->platform, LOG_WARNING,
         "%zu committed offsets were after the end of their log, whose last records are lost; %s%s",
         lowering.count, status < 0 ? "they could not be lowered: " : "they were lowered",
-        status < 0 ? strerrordesc_np(-status) : "");
+        status < 0 ? c_strerror(-status) : "");
 }

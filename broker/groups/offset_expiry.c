@@ -36,6 +36,7 @@
 #include "broker/request/internal_rows.h"
 #include "broker/request/mutation.h"
 #include "broker/transactions/transaction_coordinator.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 
 /* A committed offset that is too old, or whose topic was deleted. `stays` is set if the offset is
@@ -304,8 +305,7 @@ static int expiry_visit_group(struct offset_expiry *expiry, struct group *group)
     int status = expiry_commit(&scan, whole, &deleted);
     if (status < 0 && status != -EAGAIN && status != -ESHUTDOWN) {
         platform_log(broker->platform, LOG_ERROR,
-            "group %s: deletion of expired offsets failed: %s", group->id,
-            strerrordesc_np(-status));
+            "group %s: deletion of expired offsets failed: %s", group->id, c_strerror(-status));
         status = 0;
     }
     if (status == 0 && !deleted)

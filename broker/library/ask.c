@@ -1,6 +1,7 @@
 /* millrace_ask and millrace_pass: the control API without a socket. See broker/control.h. */
 #include <string.h>
 
+#include "broker/config/json_text.h"
 #include "broker/library/library.h"
 #include "protocol/base/mem.h"
 
@@ -17,11 +18,10 @@ struct ask_call {
 
 static char *answer_of(const json_t *response)
 {
-    size_t len = json_dumpb(response, NULL, 0, JSON_COMPACT);
-    CHECK(len); /* otherwise memory has run out */
-    char *text = mem_alloc(len + 1);
-    (void)json_dumpb(response, text, len, JSON_COMPACT);
-    text[len] = '\0';
+    struct out json = { 0 };
+    json_text_write(&json, response);
+    char *text = mem_strndup((const char *)json.data, json.len);
+    out_done(&json);
     mem_keep(text); /* it belongs to the program */
     return text;
 }
@@ -42,9 +42,8 @@ static void responded(struct control_request *request, int status, json_t *respo
 static void responded_text(struct control_request *request, int status, struct out *body)
 {
     struct ask_call *call = container_of(request, struct ask_call, request);
-    json_error_t ignored;
     if (status >= HTTP_ERROR) {
-        responded(request, status, json_loadb((const char *)body->data, body->len, 0, &ignored));
+        responded(request, status, json_text_read(bytes_of(body->data, body->len), 0, NULL));
     } else {
         call->answer = mem_strndup((const char *)body->data, body->len);
         mem_keep(call->answer); /* it belongs to the program */
@@ -58,7 +57,8 @@ static void run_ask(struct call *base)
 {
     struct ask_call *call = container_of(base, struct ask_call, call);
     json_error_t problem;
-    json_t *body = call->json = call->body ? json_loads(call->body, 0, &problem) : NULL;
+    json_t *body = call->json =
+        call->body ? json_text_read(bytes_text(call->body), 0, &problem) : NULL;
     if (base->broker->server.stopping) {
         json_decref(body);
         library_finish(base, library_stopped(base->broker, base->error));

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "broker/library/library.h"
+#include "protocol/base/c_locale.h"
 
 enum { NS_PER_S = 1000000000 };
 
@@ -61,7 +62,7 @@ int library_refused(millrace_error *error, int16_t kafka, const char *format, ..
 
 int library_system_error(millrace_error *error, int status, const char *what)
 {
-    int code = library_error(error, MILLRACE_ESYSTEM, "%s: %s", what, strerror(-status));
+    int code = library_error(error, MILLRACE_ESYSTEM, "%s: %s", what, c_strerror(-status));
     if (error)
         error->system = -status;
     return code;

@@ -98,7 +98,7 @@ static millrace_broker *create(void)
         return NULL;
     }
     broker->owner = getpid();
-    broker->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    broker->wake_fd = -1;
     atomic_init(&broker->references, 1);
     (void)pthread_mutex_init(&broker->lock, NULL);
     library_init_condition(&broker->changed);
@@ -176,9 +176,17 @@ static void prepare(void *context)
     struct opening *opening = context;
     millrace_broker *broker = opening->broker;
     broker->modules = copy_modules(opening->options->modules);
+    broker->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     opening->code = broker->wake_fd < 0
-                        ? library_system_error(opening->error, -errno, "eventfd")
+                        ? library_system_error(opening->error, -errno, "can't create an eventfd")
                         : configure(broker, opening->options->config, opening->error);
+}
+
+static int prepare_failed(const struct scope *scope, millrace_error *error)
+{
+    if (scope->out_of_memory)
+        return library_system_error(error, -ENOMEM, "can't create the broker");
+    return library_error(error, MILLRACE_EFAILED, "can't create the broker: %s", scope->text);
 }
 
 int millrace_open(millrace_broker **ret, const millrace_options *options, millrace_error *error)
@@ -192,9 +200,8 @@ int millrace_open(millrace_broker **ret, const millrace_options *options, millra
     if (!broker)
         return library_system_error(error, -ENOMEM, "can't create the broker");
     struct opening opening = { broker, &known, error, 0 };
-    code = scope_call_in(&broker->own, prepare, &opening)
-               ? opening.code
-               : library_system_error(error, -ENOMEM, "can't create the broker");
+    code = scope_call_in(&broker->own, prepare, &opening) ? opening.code
+                                                          : prepare_failed(&broker->own, error);
     if (!code)
         code = open_data(broker, known.copy_of, error);
     if (!code) {

@@ -7,6 +7,7 @@
 #include "broker/library/library.h"
 #include "broker/network/watch.h"
 #include "broker/server_files.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "storage/platform/disk_memory.h"
 
@@ -64,7 +65,7 @@ static void on_failure(void *context, int status, const char *what)
 {
     millrace_broker *broker = context;
     char line[sizeof(broker->failure.text)];
-    (void)snprintf(line, sizeof(line), "the broker has failed: %s: %s", what, strerror(-status));
+    (void)snprintf(line, sizeof(line), "the broker has failed: %s: %s", what, c_strerror(-status));
     (void)library_error(&broker->failure, MILLRACE_EFAILED, "%s", line);
     log_queue_add(&broker->log, MILLRACE_LOG_FAILED, line);
     library_wake(broker);

@@ -20,6 +20,7 @@
 #include "broker/network/socket_tls.h"
 #include "broker/network/watch.h"
 #include "broker/quotas/quotas.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/scope.h"
 
@@ -277,7 +278,7 @@ static bool accept_one(struct listener_port *port)
     listener->rate.tokens += 1;
     owner->rate.tokens += 1;
     if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM) {
-        log_refused(owner, strerror(errno));
+        log_refused(owner, c_strerror(errno));
         pause_accepting(listener, exhausted_ns);
         return false;
     }
@@ -377,8 +378,11 @@ static int listener_bind(struct listener *listener)
     const char *host = dual ? "::" : config->host;
     int failed = getaddrinfo(host, NULL, &hints, &infos);
     if (failed) {
+        locale_t locale = c_locale_begin();
+        const char *why = failed == EAI_SYSTEM ? c_strerror(errno) : gai_strerror(failed);
+        c_locale_end(locale);
         platform_log(platform, LOG_ERROR, "listener %s: cannot resolve '%s': %s", config->name,
-            config->host, failed == EAI_SYSTEM ? strerror(errno) : gai_strerror(failed));
+            config->host, why);
         return -EADDRNOTAVAIL;
     }
     int status = add_ports(listener, infos, dual);
@@ -391,7 +395,7 @@ static int listener_bind(struct listener *listener)
     }
     if (status)
         platform_log(platform, LOG_ERROR, "listener %s://%s:%d: %s", config->name, config->host,
-            listener->port, strerror(-status));
+            listener->port, c_strerror(-status));
     listener->endpoint = (struct endpoint){
         .listener_name = config->name,
         .listener = config,
@@ -522,7 +526,7 @@ int listeners_start(struct listeners *listeners, struct broker *broker)
             int status = start_port(listeners, &listener->ports[j]);
             if (status) {
                 platform_log(listeners->platform, LOG_ERROR, "listener %s, port %d: %s",
-                    listener->config->name, listener->port, strerror(-status));
+                    listener->config->name, listener->port, c_strerror(-status));
                 return status;
             }
         }

@@ -12,6 +12,7 @@
 #include <openssl/provider.h>
 #include <openssl/x509v3.h>
 
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "storage/platform/read_file.h"
 
@@ -167,7 +168,7 @@ int keystore_read_file(struct keystore *store, const char *path,
     if (!status)
         status = keystore_read(store, bytes_of(content.data, content.len), passwords, &reason);
     else
-        out_text(&reason, status == -EFBIG ? "larger than 4 MiB" : strerror(-status));
+        out_text(&reason, status == -EFBIG ? "larger than 4 MiB" : c_strerror(-status));
     if (status)
         out_printf(why, "%s: %.*s", path, (int)reason.len, (const char *)reason.data);
     OPENSSL_cleanse(content.data, content.capacity);

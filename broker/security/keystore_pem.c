@@ -5,12 +5,12 @@
  * In a properties file a user often writes such a text in one line. Kafka accepts blanks in place
  * of the line ends, and OpenSSL does not. So the text is divided into lines first.
  */
-#include <ctype.h>
 #include <errno.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
 
 #include "broker/security/keystore.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 
 enum { PEM_LINE = 64 };
@@ -27,7 +27,7 @@ static void pem_put_body(struct out *to, const char *from, const char *end)
 {
     size_t column = 0;
     for (; from < end; from++) {
-        if (isspace((unsigned char)*from))
+        if (c_isspace((unsigned char)*from))
             continue;
         out_bytes(to, from, 1);
         if (++column % PEM_LINE == 0)
@@ -53,7 +53,7 @@ static void pem_put_blocks(struct out *to, struct bytes text)
         out_bytes(to, at, (size_t)(body - at));
         out_text(to, "\n");
         /* Headers, as in "Proc-Type: 4,ENCRYPTED", have their own lines already. */
-        while (body < after && isspace((unsigned char)*body))
+        while (body < after && c_isspace((unsigned char)*body))
             body++;
         size_t len = body < after ? (size_t)(after - body) : 0;
         if (memchr(body, ':', len))

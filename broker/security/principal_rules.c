@@ -2,10 +2,10 @@
 #define PCRE2_CODE_UNIT_WIDTH 8
 #include "broker/security/principal_rules.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <pcre2.h>
 
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 
 enum {
@@ -82,7 +82,7 @@ static const char *rule_parse(struct principal_rules *rules, const char *at, str
             rule.letters = *at++;
     }
     bool found = at > first;
-    while (found && isspace((unsigned char)*at))
+    while (found && c_isspace((unsigned char)*at))
         at++;
     if (found && (*at == ',' || !*at) && rules->count < RULES_MAX) {
         if (rules->count == rules->capacity)
@@ -101,7 +101,7 @@ int principal_rules_parse(const char *text, struct principal_rules **ret_rules, 
     struct principal_rules *rules = mem_zalloc(1, sizeof(*rules));
     const char *at = text && *text ? text : "DEFAULT";
     while (at && *at) {
-        if (*at == ',' || isspace((unsigned char)*at))
+        if (*at == ',' || c_isspace((unsigned char)*at))
             at++;
         else
             at = rule_parse(rules, at, why);
@@ -157,14 +157,14 @@ static void match_put_replacement(
 {
     for (const char *at = replacement; *at; at++) {
         uint32_t group =
-            (uint32_t)(at[0] == '$' && isdigit((unsigned char)at[1]) ? at[1] - '0' : GROUPS_MAX);
+            (uint32_t)(at[0] == '$' && c_isdigit((unsigned char)at[1]) ? at[1] - '0' : GROUPS_MAX);
         if (group > groups) {
             at += *at == '\\' && at[1];
             out_bytes(to, at, 1);
             continue;
         }
         at++;
-        while (isdigit((unsigned char)at[1]) && group * 10 + (uint32_t)(at[1] - '0') <= groups)
+        while (c_isdigit((unsigned char)at[1]) && group * 10 + (uint32_t)(at[1] - '0') <= groups)
             group = group * 10 + (uint32_t)(*++at - '0');
         struct bytes text = match_group(match, group);
         out_bytes(to, text.data, text.len);

@@ -4,11 +4,11 @@
 #include <errno.h>
 #include <openssl/err.h>
 #include <stdatomic.h>
-#include <strings.h>
 
 #include "broker/config/config_table.h"
 #include "broker/security/keystore.h"
 #include "broker/security/principal_rules.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/scope.h"
 
@@ -159,10 +159,10 @@ static int set_client_auth(
     struct tls_context *context, const struct tls_settings *settings, struct out *why)
 {
     const char *mode = is_set(settings->client_auth) ? settings->client_auth : "none";
-    if (strcasecmp(mode, "none") == 0)
+    if (c_strcasecmp(mode, "none") == 0)
         return 0;
     int verify = SSL_VERIFY_PEER;
-    if (strcasecmp(mode, "required") == 0)
+    if (c_strcasecmp(mode, "required") == 0)
         verify |= SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
     SSL_CTX_set_verify(context->ssl, verify, NULL);
     return load_truststore(context, settings, why);
@@ -177,7 +177,7 @@ static int set_protocols(SSL_CTX *ssl, const char *list, struct out *why)
     text_list_split(&names, list);
     for (size_t i = 0; good && i < names.count; i++) {
         const char *name = names.items[i];
-        bool is_12 = strcasecmp(name, "TLSv1.2") == 0, is_13 = strcasecmp(name, "TLSv1.3") == 0;
+        bool is_12 = c_strcasecmp(name, "TLSv1.2") == 0, is_13 = c_strcasecmp(name, "TLSv1.3") == 0;
         with_12 |= is_12;
         with_13 |= is_13;
         good = is_12 || is_13;

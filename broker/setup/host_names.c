@@ -4,9 +4,9 @@
 #include <arpa/inet.h>
 #include <ifaddrs.h>
 #include <limits.h>
-#include <strings.h>
 #include <unistd.h>
 
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 
 bool host_is_address(const char *text)
@@ -18,7 +18,7 @@ bool host_is_address(const char *text)
 void host_names_add(struct host_names *names, const char *text)
 {
     for (size_t i = 0; i < names->count; i++)
-        if (strcasecmp(names->items[i], text) == 0)
+        if (c_strcasecmp(names->items[i], text) == 0)
             return;
     /* Certificates have no IPv6 addresses with an interface, such as fe80::1%eth0. */
     if (*text && !strchr(text, '%') && names->count < HOST_NAMES_MAX)

@@ -13,6 +13,7 @@
 #include "broker/network/listener_tls.h"
 #include "broker/setup/certificates.h"
 #include "broker/setup/setup_files.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 
 enum {
@@ -59,7 +60,7 @@ static int write_file(
 {
     int status = setup_file_write(setup->directory, name, bytes_of(text->data, text->len));
     if (status)
-        out_printf(why, "%s/%s: %s", setup->directory, name, strerror(-status));
+        out_printf(why, "%s/%s: %s", setup->directory, name, c_strerror(-status));
     OPENSSL_cleanse(text->data, text->len);
     out_done(text);
     return status;
@@ -131,7 +132,7 @@ static int begin_first(struct secure_setup *setup, const char *directory, struct
     if (status == -EWOULDBLOCK)
         out_printf(why, "%s: another first start is running", directory);
     else if (status < 0)
-        out_printf(why, "%s: %s", directory, strerror(-status));
+        out_printf(why, "%s: %s", directory, c_strerror(-status));
     return status < 0 ? status : write_properties(setup, NULL, why);
 }
 
@@ -141,7 +142,7 @@ static int open_directory(
     enum setup_state state;
     int status = setup_directory_state(directory, MARKER, PROPERTIES, &state);
     if (status) {
-        out_printf(why, "%s: %s", directory, strerror(-status));
+        out_printf(why, "%s: %s", directory, c_strerror(-status));
         return status;
     }
     if (state == SETUP_FOREIGN) {
@@ -157,7 +158,7 @@ static int open_directory(
         return begin_first(setup, directory, why);
     setup->directory = setup_directory_path(directory);
     if (!setup->directory)
-        out_printf(why, "%s: %s", directory, strerror(errno));
+        out_printf(why, "%s: %s", directory, c_strerror(errno));
     return setup->directory ? 0 : -EINVAL;
 }
 
@@ -448,7 +449,7 @@ static void finish_first(struct write_batch *writes)
     if (!status) {
         status = setup_file_remove(setup->directory, MARKER);
         if (status)
-            out_printf(&why, "%s/" MARKER ": %s", setup->directory, strerror(-status));
+            out_printf(&why, "%s/" MARKER ": %s", setup->directory, c_strerror(-status));
     }
     if (status)
         platform_log(setup->listeners->platform, LOG_ERROR,
@@ -491,7 +492,7 @@ static void create_user(struct secure_setup *setup)
     write_batch_init(&setup->writes, finish_first);
     if (!credentials_change(storage, &setup->writes, &change, &why)) {
         int status = log_commit(storage, &setup->writes);
-        why = status ? strerror(-status) : NULL;
+        why = status ? c_strerror(-status) : NULL;
     }
     if (why)
         platform_log(setup->listeners->platform, LOG_ERROR,

@@ -8,6 +8,7 @@
 #include "broker/config/dynamic_config.h"
 #include "broker/records/partition.h"
 #include "broker/request/broker.h"
+#include "protocol/base/c_locale.h"
 
 static struct bytes group_config_text(struct broker *broker, struct bytes group, const char *name)
 {
@@ -119,7 +120,7 @@ int64_t share_config_duration(struct bytes text)
             continue;
         }
         char *end;
-        double value = strtod(at, &end);
+        double value = c_strtod(at, &end);
         if (end == at)
             return 0;
         for (size_t i = 0; i < ARRAY_COUNT(units); i++)

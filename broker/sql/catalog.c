@@ -1,15 +1,15 @@
 /* catalog.c - see catalog.h. */
 #include "broker/sql/catalog.h"
 
-#include <ctype.h>
-
+#include "broker/config/json_text.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 
 static struct out key_of(struct bytes name)
 {
     struct out key = { 0 };
     for (size_t i = 0; i < name.len; i++)
-        *out_add(&key, 1) = (uint8_t)tolower(name.data[i]);
+        *out_add(&key, 1) = (uint8_t)c_tolower(name.data[i]);
     return key;
 }
 
@@ -22,8 +22,7 @@ static const char *text_of(const json_t *json, const char *name)
 /* Read the value of an entry. Returns false if it is damaged. */
 static bool read_entry(struct bytes value, struct catalog_entry *ret)
 {
-    json_error_t ignored;
-    json_t *json = json_loadb((const char *)value.data, value.len, 0, &ignored);
+    json_t *json = json_text_read(value, 0, NULL);
     *ret = (struct catalog_entry){ .name = text_of(json, "name"),
         .declaration = text_of(json, "declaration"),
         .query = text_of(json, "query"),
@@ -76,11 +75,11 @@ void catalog_put(struct write_batch *writes, const struct catalog_entry *entry)
         entry->declaration, "query", entry->query ? entry->query : "", "processor",
         entry->processor ? entry->processor : "", "paused", entry->paused);
     CHECK(json); /* all texts are UTF-8 */
-    size_t len = json_dumpb(json, NULL, 0, JSON_COMPACT);
-    char *value = mem_alloc(len);
-    (void)json_dumpb(json, value, len, JSON_COMPACT);
-    write_batch_put(writes, STORE_SQL, bytes_of(key.data, key.len), bytes_of(value, len));
-    mem_free(value);
+    struct out value = { 0 };
+    json_text_write(&value, json);
+    write_batch_put(
+        writes, STORE_SQL, bytes_of(key.data, key.len), bytes_of(value.data, value.len));
+    out_done(&value);
     json_decref(json);
     out_done(&key);
 }

@@ -7,6 +7,7 @@
 #include "broker/sql/lists.h"
 #include "processors/sql/adhoc/page.h"
 #include "processors/sql/formats/json.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 
 static void free_cursor(struct cursor *cursor)
@@ -183,7 +184,7 @@ static struct cursor *create_cursor(
     else if (service->cursor_count >= SQL_CURSORS_MAX)
         sql_call_fail(call, 503, "more than %d queries are open", SQL_CURSORS_MAX);
     else if ((r = service->workers->start(service->workers, "millrace-sql", &worker)) != 0)
-        sql_call_fail(call, 503, "can't start a thread for the query: %s", strerror(-r));
+        sql_call_fail(call, 503, "can't start a thread for the query: %s", c_strerror(-r));
     if (!worker) {
         out_done(&taken);
         return NULL;

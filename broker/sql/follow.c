@@ -1,7 +1,6 @@
 /* follow.c - see follow.h. */
 #include "broker/sql/follow.h"
 
-#include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -11,6 +10,7 @@
 #include "processors/sql/language/names.h"
 #include "processors/sql/live/declare.h"
 #include "processors/sql/live/module.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 
 /* ---- start ----------------------------------------------------------------------------------- */
@@ -27,9 +27,9 @@ static bool take_limit(const struct sql_statement *statement, char *text, struct
         query->offset)
         return false;
     size_t at = limit->place.at - statement->place.at;
-    while (at > 0 && isspace((unsigned char)text[at - 1]))
+    while (at > 0 && c_isspace((unsigned char)text[at - 1]))
         at--;
-    if (at < 5 || strncasecmp(text + at - 5, "limit", 5) != 0)
+    if (at < 5 || c_strncasecmp(text + at - 5, "limit", 5) != 0)
         return false;
     memset(text + at - 5, ' ', limit->place.end - statement->place.at - at + 5);
     follow->limited = true;

@@ -10,6 +10,7 @@
 #include "broker/sql/operation.h"
 #include "processors/sql/adhoc/registered.h"
 #include "processors/sql/rows/written.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 
 struct inferring {
@@ -49,7 +50,7 @@ static void start(struct operation *operation, void (*run)(struct work_job *job)
     struct inferring *inferring = mem_zalloc(1, sizeof(*inferring));
     int r = workers->start(workers, "millrace-sql", &inferring->worker);
     if (r) {
-        operation_fail(operation, 503, "can't start a thread: %s", strerror(-r));
+        operation_fail(operation, 503, "can't start a thread: %s", c_strerror(-r));
         mem_free(inferring);
         return;
     }
@@ -75,7 +76,7 @@ static void infer(struct work_job *job)
             operation->topic);
     else if (r)
         (void)snprintf(inferring->error, sizeof(inferring->error), "the topic %s can't be read: %s",
-            operation->topic, strerror(-r));
+            operation->topic, c_strerror(-r));
 }
 
 void operation_infer(struct operation *operation, void (*next)(struct operation *operation))

@@ -7,6 +7,7 @@
 #include "processors/sql/language/parse.h"
 #include "processors/sql/live/declare.h"
 #include "processors/sql/rows/written.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "protocol/murmur2.h"
 #include "protocol/record.h"
@@ -132,7 +133,7 @@ static void insert_rows(struct sql_service *service, struct sql_call *call,
     else if (r == -EMSGSIZE)
         sql_call_fail(call, 400, "a row is larger than max.message.bytes of its topic");
     else
-        sql_call_fail(call, 503, "can't append the records: %s", strerror(-r));
+        sql_call_fail(call, 503, "can't append the records: %s", c_strerror(-r));
     free_inserting(inserting);
 }
 

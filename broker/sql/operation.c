@@ -11,6 +11,7 @@
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/words.h"
 #include "processors/sql/live/module.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/url_passwords.h"
 
@@ -116,7 +117,7 @@ static void commit(struct operation *operation, void (*next)(struct operation *o
     if (r == 0)
         return;
     write_batch_done(&operation->writes);
-    operation_fail(operation, 503, "can't store the declaration: %s", strerror(-r));
+    operation_fail(operation, 503, "can't store the declaration: %s", c_strerror(-r));
 }
 
 void operation_move_entry(

@@ -10,6 +10,7 @@
 #include "broker/sql/declaration.h"
 #include "broker/sql/operation.h"
 #include "processors/listing.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 
 enum { CHECK_MS = 100 };
@@ -161,7 +162,7 @@ void sql_rename_statement(
     bool ready = false;
     if (!operation_take_entry(base) || !*base->declaration)
         sql_call_fail(call, 404, "there is no stream or table %s", base->name);
-    else if (strcasecmp(base->name, renaming->name) == 0)
+    else if (c_strcasecmp(base->name, renaming->name) == 0)
         sql_call_fail(call, 400, "%s has this name already", base->name);
     else if (sql_find_reader(service, base->name, reader, sizeof(reader)))
         sql_call_fail(call, 409, "the query %s reads %s; DROP it first", reader, base->name);

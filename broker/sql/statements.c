@@ -11,6 +11,7 @@
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/words.h"
 #include "processors/sql/live/module.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 
 static char *copy_text(struct bytes text)
@@ -203,7 +204,7 @@ static bool find_reader(void *context, const struct catalog_entry *entry)
     arena_init(&arena, SQL_ARENA_MAX);
     const struct sql_statement *statement =
         *entry->query ? sql_parse(&arena, bytes_text(entry->query), &error) : NULL;
-    if (statement && statement->query && strcasecmp(entry->name, search->name) != 0)
+    if (statement && statement->query && c_strcasecmp(entry->name, search->name) != 0)
         sql_each_name(statement->query, compare_name, search);
     if (search->found[0] == '!')
         (void)snprintf(search->found, sizeof(search->found), "%s", entry->name);

@@ -21,7 +21,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
 #include "broker/config/dynamic_config.h"
 #include "broker/request/access.h"
@@ -31,6 +30,7 @@
 #include "broker/request/response.h"
 #include "broker/request/topic_name.h"
 #include "broker/topics/config_view.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "protocol/error.h"
 #include "protocol/messages.h"
@@ -438,7 +438,7 @@ static int32_t alter_log_level(struct bytes text)
         { "TRACE", 3 } };
     for (size_t i = 0; i < ARRAY_COUNT(levels); i++)
         if (text.len == strlen(levels[i].name) &&
-            strncasecmp((const char *)text.data, levels[i].name, text.len) == 0)
+            c_strncasecmp((const char *)text.data, levels[i].name, text.len) == 0)
             return levels[i].level;
     return -1;
 }

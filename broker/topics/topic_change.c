@@ -10,6 +10,7 @@
 #include "broker/request/topic_name.h"
 #include "broker/shares/share_coordinator.h"
 #include "broker/topics/create_topics.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "protocol/error.h"
 
@@ -57,7 +58,7 @@ static int commit(struct topic_change *change, struct change_writes *writes, int
         return 0;
     write_batch_done(&writes->writes);
     mem_free(writes);
-    return refuse(change, status, 0, "topic '%s': %s", change->name, strerror(-status));
+    return refuse(change, status, 0, "topic '%s': %s", change->name, c_strerror(-status));
 }
 
 static int check_name(struct topic_change *change)

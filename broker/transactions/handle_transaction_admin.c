@@ -21,6 +21,7 @@
 #include "broker/request/response.h"
 #include "broker/transactions/handle_transactions.h"
 #include "broker/transactions/transaction_coordinator.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "protocol/error.h"
 #include "protocol/messages.h"
@@ -183,7 +184,9 @@ static int filter_pattern(struct filter *filter, struct bytes text)
         if (text.data[i] == '\\' && text.data[i + 1] >= '0' && text.data[i + 1] <= '9')
             return -EINVAL;
     char *whole = mem_printf("^(%.*s)$", (int)text.len, (const char *)text.data);
+    locale_t locale = c_locale_begin();
     int status = regcomp(&filter->pattern, whole, REG_EXTENDED | REG_NOSUB);
+    c_locale_end(locale);
     mem_free(whole);
     filter->by_pattern = status == 0;
     return status ? -EINVAL : 0;
@@ -207,7 +210,12 @@ static bool filter_takes(const struct filter *filter, const struct transaction *
     if (filter->body->duration_filter >= 0 &&
         filter->now_ms - now->start_ms <= filter->body->duration_filter)
         return false;
-    return !filter->by_pattern || regexec(&filter->pattern, transaction->id, 0, NULL, 0) == 0;
+    if (!filter->by_pattern)
+        return true;
+    locale_t locale = c_locale_begin();
+    bool matches = regexec(&filter->pattern, transaction->id, 0, NULL, 0) == 0;
+    c_locale_end(locale);
+    return matches;
 }
 
 /* Collects the rows of the response, because their number is not known in advance. */

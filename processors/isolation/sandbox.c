@@ -21,6 +21,7 @@
 #include <unistd.h>
 
 #include "processors/isolation/spawn.h"
+#include "protocol/base/c_locale.h"
 
 #if defined(__has_feature)
 #define SANDBOX_FEATURE(name) __has_feature(name)
@@ -289,6 +290,6 @@ const char *sandbox_enter(int64_t memory_max, char *error, size_t error_size)
     if (r == 0)
         return NULL;
     (void)snprintf(
-        error, error_size, "the kernel refuses to filter system calls: %s", strerror(-r));
+        error, error_size, "the kernel refuses to filter system calls: %s", c_strerror(-r));
     return error;
 }

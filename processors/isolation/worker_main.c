@@ -25,6 +25,7 @@
 #include "processors/plugin/internal_topics.h"
 #include "processors/plugin/module.h"
 #include "processors/plugin/plugin.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 
 enum {
@@ -68,7 +69,7 @@ static void require(int status, const char *what)
         return;
     if (status == -ECONNRESET || status == -EPIPE)
         worker_stop(0);
-    (void)fprintf(stderr, "millrace worker process: %s: %s\n", what, strerror(-status));
+    (void)fprintf(stderr, "millrace worker process: %s: %s\n", what, c_strerror(-status));
     worker_stop(EXIT_BROKEN);
 }
 

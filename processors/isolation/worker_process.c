@@ -28,6 +28,7 @@
 #include "processors/isolation/spawn.h"
 #include "processors/plugin/module.h"
 #include "processors/task/step.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/scope.h"
 
@@ -204,7 +205,7 @@ static int start_process(struct worker_process *process, char *error, size_t siz
     int r = spawn_worker(program, process->config.file, process->shared.stage_fd,
         process->shared.input_fd, &pid, &process->socket);
     if (r)
-        return refuse(process, error, size, "can't start a worker process: %s", strerror(-r));
+        return refuse(process, error, size, "can't start a worker process: %s", c_strerror(-r));
     (void)pthread_mutex_lock(&process->lock);
     process->pid = pid;
     (void)pthread_mutex_unlock(&process->lock);
@@ -256,7 +257,7 @@ int worker_process_create(const struct worker_process_config *config, struct wor
     struct worker_process *process;
     int r = allocate(config, &process);
     if (r)
-        (void)refuse(process, error, error_size, "can't create shared memory: %s", strerror(-r));
+        (void)refuse(process, error, error_size, "can't create shared memory: %s", c_strerror(-r));
     else
         r = start_process(process, error, error_size);
     if (r)

@@ -29,7 +29,6 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
-#include <strings.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
@@ -42,6 +41,7 @@
 
 #include "processors/plugin/module.h"
 #include "processors/sql/live/module.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/encoding.h"
 #include "protocol/base/mem.h"
 
@@ -78,7 +78,7 @@ static int plugin_fail(const struct report *report, int status, const char *form
 bool plugin_is_script(const char *file)
 {
     size_t len = strlen(file);
-    return len > 4 && strcasecmp(file + len - 4, ".sql") == 0;
+    return len > 4 && c_strcasecmp(file + len - 4, ".sql") == 0;
 }
 
 /* ---- reading the file ------------------------------------------------------------------------ */
@@ -121,7 +121,7 @@ static int plugin_read_all(const struct report *report, int fd, struct out *ret)
 {
     struct stat stat;
     if (fstat(fd, &stat) < 0)
-        return plugin_fail(report, -errno, "%s", strerror(errno));
+        return plugin_fail(report, -errno, "%s", c_strerror(errno));
     if (!S_ISREG(stat.st_mode))
         return plugin_fail(report, -EINVAL, "it is not a regular file");
     if (stat.st_size > PLUGIN_SIZE_MAX)
@@ -134,7 +134,7 @@ static int plugin_read_all(const struct report *report, int fd, struct out *ret)
         if (n == 0)
             return plugin_fail(report, -EAGAIN, "it changed while it was read; try again");
         if (n < 0 && errno != EINTR)
-            return plugin_fail(report, -errno, "%s", strerror(errno));
+            return plugin_fail(report, -errno, "%s", c_strerror(errno));
         done += n > 0 ? (size_t)n : 0;
     }
     return 0;
@@ -145,7 +145,7 @@ static int plugin_read_file(const struct report *report, struct out *ret)
     /* O_NONBLOCK: opening a named pipe must not block. */
     int fd = open(report->file, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
     if (fd < 0)
-        return plugin_fail(report, -errno, "%s", strerror(errno));
+        return plugin_fail(report, -errno, "%s", c_strerror(errno));
     int r = plugin_read_all(report, fd, ret);
     (void)close(fd); /* errors do not matter, because the file was only read */
     if (r)
@@ -233,7 +233,9 @@ static int plugin_no_entry(const struct report *report, void *handle)
 static int plugin_dlopen_failed(const struct report *report, const char *path)
 {
     struct statvfs place;
+    locale_t locale = c_locale_begin();
     const char *error = dlerror();
+    c_locale_end(locale);
     if (statvfs(path, &place) == 0 && place.f_flag & ST_NOEXEC)
         return plugin_fail(report, -EACCES,
             "its private copy %s is on a file system that is mounted with noexec: mount it with "
@@ -377,7 +379,7 @@ static int plugin_try_result(
         return plugin_fail(report, -ENOEXEC,
             "loading it in a child process crashed with %s: the file is damaged, or a constructor "
             "or " MR_ENTRY " crashes",
-            strsignal(WTERMSIG(status)));
+            c_strsignal(WTERMSIG(status)));
     return plugin_fail(report, -ENOEXEC,
         "loading it ended the child process (status %d): the file is damaged, or a constructor "
         "or " MR_ENTRY " exits",
@@ -389,7 +391,7 @@ static int plugin_try(const struct report *report, const char *path, int try_ms)
     int ends[2];
     if (pipe2(ends, O_CLOEXEC) < 0)
         return plugin_fail(
-            report, -errno, "can't try it in a child process: no pipe: %s", strerror(errno));
+            report, -errno, "can't try it in a child process: no pipe: %s", c_strerror(errno));
     char result[ERROR_SIZE];
     pid_t child = fork();
     if (child == 0) {
@@ -402,7 +404,7 @@ static int plugin_try(const struct report *report, const char *path, int try_ms)
     (void)close(ends[0]);
     if (child < 0)
         return plugin_fail(
-            report, status, "can't try it in a child process: %s", strerror(-status));
+            report, status, "can't try it in a child process: %s", c_strerror(-status));
     if (!in_time)
         (void)kill(child, SIGKILL);
     while (waitpid(child, &status, 0) < 0 && errno == EINTR)
@@ -432,7 +434,7 @@ static int plugin_write_copy(const struct report *report, const char *dir, const
     if (r)
         (void)unlink(draft);
     if (r && (tried || !written))
-        (void)plugin_fail(report, r, "can't write its private copy %s: %s", path, strerror(-r));
+        (void)plugin_fail(report, r, "can't write its private copy %s: %s", path, c_strerror(-r));
     *ret_created = r == 0;
     mem_free(draft);
     return r;

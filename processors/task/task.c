@@ -34,6 +34,7 @@
 
 #include "processors/task/kv_table.h"
 #include "processors/task/step.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/url_passwords.h"
 
@@ -466,7 +467,7 @@ static enum step_result seal_write_batch(struct task *task)
     int error = outputs_seal(&task->outputs, &task->compressor, &task->sealed, &task->batches,
         &task->batch_count, &task->batch_capacity);
     if (error)
-        return task_fail(task, "can't build an output record batch: %s", strerror(-error));
+        return task_fail(task, "can't build an output record batch: %s", c_strerror(-error));
     for (size_t i = 0; i < task->batch_count; i++) {
         if (task->batches[i].target < task->settings->output_count)
             task->counters.emitted += (uint64_t)task->batches[i].count;
@@ -556,6 +557,6 @@ int task_emit(
             task->settings->outputs[output], size_max);
     if (r)
         return task_fail_effect(task, FAULT_PROGRAM, MR_ELIMIT, "can't write a record for %s: %s",
-            task->settings->outputs[output], strerror(-r));
+            task->settings->outputs[output], c_strerror(-r));
     return task_check_limits(task);
 }

@@ -44,6 +44,7 @@
 #include <string.h>
 #include <sys/mman.h>
 
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "protocol/crc32c.h"
 #include "storage/platform/disk_rewrite.h"
@@ -308,7 +309,7 @@ static void wal_file_prepared(
     if (!full || !wal->no_space)
         platform_log(wal->platform, LOG_ERROR,
             "%s/%04zu.wal can't be created: %s; trying again each second", wal->config.dir, index,
-            strerror(-status));
+            c_strerror(-status));
     wal->no_space = full;
     if (!wal->failed)
         timer_set(wal->platform->timers, &wal->retry_timer, wal_now_ns(wal) + retry_ns);
@@ -847,7 +848,7 @@ static int open_without_headers(struct wal *wal)
     }
     if (status < 0)
         platform_log(wal->platform, LOG_ERROR, "%s: the files can't be truncated: %s",
-            wal->config.dir, strerror(-status));
+            wal->config.dir, c_strerror(-status));
     return status;
 }
 
@@ -963,7 +964,7 @@ static int rewrite_files(struct wal *wal, const struct wal_log_end *end)
             last ? wal_round_up(wal_file_position(wal, end->end), WAL_BLOCK) : wal->file_bytes);
         if (status < 0 && !wal->config.accept_loss) {
             platform_log(wal->platform, LOG_ERROR, "%s/%04zu.wal can't be rewritten: %s",
-                wal->config.dir, i, strerror(-status));
+                wal->config.dir, i, c_strerror(-status));
             return status;
         }
     }

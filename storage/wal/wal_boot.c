@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "protocol/base/bytes.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "protocol/crc32c.h"
 
@@ -53,7 +54,7 @@ void wal_boot_save(struct platform *platform, const char *dir, uint32_t incarnat
         platform_log(platform, LOG_WARNING,
             "%s can't be written: %s; if the last write to the log gets damaged, the next start "
             "may take it for incomplete and drop it",
-            path, strerror(-status));
+            path, c_strerror(-status));
     mem_free(path);
 }
 

@@ -21,6 +21,7 @@
 #include <string.h>
 #include <sys/mman.h>
 
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/scope.h"
 #include "storage/platform/disk_rewrite.h"
@@ -132,7 +133,7 @@ static int slot_open(struct wal_files *files, size_t index, uint8_t *blocks)
         status = slot_read_header(files, slot, blocks);
     if (status < 0)
         platform_log(
-            files->platform, LOG_ERROR, "%s: can't be opened: %s", path, strerror(-status));
+            files->platform, LOG_ERROR, "%s: can't be opened: %s", path, c_strerror(-status));
     mem_free(path);
     return status;
 }
@@ -345,7 +346,7 @@ int wal_files_create(struct wal_files *files, size_t index, const struct wal_fil
         slot->size = size;
     } else {
         platform_log(
-            files->platform, LOG_ERROR, "%s: can't be created: %s", path, strerror(-status));
+            files->platform, LOG_ERROR, "%s: can't be created: %s", path, c_strerror(-status));
     }
     wal_memory_unmap(blocks, (size_t)2 * WAL_BLOCK);
     mem_free(path);
@@ -543,7 +544,7 @@ int wal_files_prepare_now(struct wal_files *files)
             .blank = true };
     else
         platform_log(files->platform, LOG_ERROR, "%s: can't be created: %s", prepare.path,
-            strerror(-prepare.status));
+            c_strerror(-prepare.status));
     mem_free(prepare.path);
     return prepare.status;
 }

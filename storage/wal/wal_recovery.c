@@ -65,6 +65,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "protocol/crc32c.h"
 #include "storage/wal/durability_rules.h"
@@ -176,7 +177,7 @@ static int recovery_read(struct wal_recovery *recovery, struct wal_slot *slot, u
     if (status < 0) {
         platform_log(recovery->files->platform, LOG_ERROR,
             "%s/%04zu.wal: can't be read at %" PRIu64 ": %s", recovery->files->dir,
-            (size_t)(slot - recovery->files->slots), position, strerror(-status));
+            (size_t)(slot - recovery->files->slots), position, c_strerror(-status));
         if (!recovery->accept_loss)
             return status;
         recovery->result.lost = true;

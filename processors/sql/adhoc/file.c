@@ -10,6 +10,7 @@
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/words.h"
 #include "processors/sql/rows/reader.h"
+#include "protocol/base/c_locale.h"
 
 /* What is known of a file while it is read for the first time. */
 struct survey {
@@ -286,7 +287,7 @@ const struct sql_relation *sql_file_declare(void *source, struct arena *arena,
     int r = strlen(name) == path.len ? text_rows_open(&survey.rows, name) : -ENOENT;
     if (r) {
         sql_fail(error, 0, 0, "can't read %s: %s", name,
-            r == -EINVAL ? "it is no regular file" : strerror(-r));
+            r == -EINVAL ? "it is no regular file" : c_strerror(-r));
         return NULL;
     }
     if (word_equal(function, "csv"))

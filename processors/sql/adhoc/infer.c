@@ -9,6 +9,7 @@
 #include "processors/sql/formats/registry.h"
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/words.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 
 /* Return a relation whose only declared column is the value of the records. */
@@ -149,5 +150,5 @@ void sql_infer_error(struct sql_error *error, const struct sql_statement *statem
             "the topic %.*s has no records, so its columns are not known: declare them", len, name);
     else
         sql_fail(error, place.at, place.end, "the topic %.*s can't be read: %s", len, name,
-            strerror(-result));
+            c_strerror(-result));
 }

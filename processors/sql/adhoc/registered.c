@@ -8,6 +8,7 @@
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/words.h"
 #include "processors/sql/rows/written.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 
 /* Return the relation that a statement declares, without its columns. */
@@ -75,7 +76,7 @@ static int find_in_topic(const struct sql_source *source, struct sql_relation *r
                      : -ENODATA;
     else
         (void)snprintf(error, error_size, "the topic %.*s can't be read: %s",
-            (int)relation->topic.len, (const char *)relation->topic.data, strerror(-status));
+            (int)relation->topic.len, (const char *)relation->topic.data, c_strerror(-status));
     if (status == 0 && (*ret)->protobuf && !relation->schema.message.data) {
         struct bytes value = bytes_or_empty(bytes_of(newest.value.data, newest.value.len));
         relation->schema.type = registry_read_place((*ret)->protobuf, &value);

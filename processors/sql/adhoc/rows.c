@@ -7,6 +7,7 @@
 
 #include "processors/sql/adhoc/file.h"
 #include "processors/sql/formats/json.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 
 enum {
@@ -230,8 +231,8 @@ static bool next_chunk(struct sql_rows *rows)
                              (int32_t)read.partition, left.start, left.end, &rows->chunk);
     if (r) {
         char message[100];
-        (void)snprintf(
-            message, sizeof(message), "can't read partition %zu: %s", read.partition, strerror(-r));
+        (void)snprintf(message, sizeof(message), "can't read partition %zu: %s", read.partition,
+            c_strerror(-r));
         sql_scanner_stop(scanner, r, message);
         return false;
     }
@@ -384,7 +385,7 @@ static int open_file(struct sql_scanner *scanner)
     const struct sql_relation *relation = scanner->from->relation;
     int r = scanner->run->source->reads_files ? sql_file_open(relation, &scanner->file) : -EACCES;
     return r ? sql_run_fails(scanner->run, r, "can't read %s: %s",
-                   (const char *)relation->topic.data, strerror(-r))
+                   (const char *)relation->topic.data, c_strerror(-r))
              : 0;
 }
 
@@ -553,7 +554,8 @@ int sql_scanner_open(struct sql_scanner *scanner, struct sql_run *run, const str
     int r = source->open(source->context, relation->topic, &scanner->partitions, &scanner->count);
     if (r)
         return sql_run_fails(run, r, "can't read the topic %.*s: %s", (int)relation->topic.len,
-            (const char *)relation->topic.data, r == -ENOENT ? "it does not exist" : strerror(-r));
+            (const char *)relation->topic.data,
+            r == -ENOENT ? "it does not exist" : c_strerror(-r));
     scanner->busy = mem_zalloc(scanner->count + 1, sizeof(*scanner->busy));
     scanner->first = mem_zalloc(scanner->count + 1, sizeof(*scanner->first));
     for (size_t i = 0; i < scanner->count; i++)

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 
 enum { PROGRESS_STEPS = 10000 }; /* of SQLite's machine, between two looks at run->cancelled */
@@ -73,7 +74,7 @@ static int fail(struct sqlite_query *query, int code)
         return -ECANCELED;
     if (query->status) /* the table has set the message */
         return *run->error ? query->status
-                           : sql_run_fails(run, query->status, "%s", strerror(-query->status));
+                           : sql_run_fails(run, query->status, "%s", c_strerror(-query->status));
     return sql_run_fails(run, -EINVAL, "%s", sqlite3_errmsg(query->db));
 }
 

@@ -4,6 +4,7 @@
 
 #include "processors/sql/adhoc/sqlite.h"
 #include "processors/sql/language/parse.h"
+#include "protocol/base/c_locale.h"
 
 enum {
     OWN_LEVELS_MAX = 20
@@ -34,7 +35,7 @@ static void write_literal(struct out *out, const struct sql_expr *expr)
         break;
     case VALUE_DOUBLE:
         if (isfinite(value->d))
-            out_printf(out, "%.17e", value->d);
+            out_text(out, c_format_double("%.17e", value->d).text);
         else
             out_text(out, isnan(value->d) ? "'NaN'" : value->d < 0 ? "-9e999" : "9e999");
         break;

@@ -7,6 +7,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "protocol/base/c_locale.h"
+
 int text_rows_open(struct text_rows *rows, const char *path)
 {
     struct stat status;
@@ -42,7 +44,7 @@ void text_rows_rewind(struct text_rows *rows)
         .line = 1,
         .after_cr = UINT64_MAX };
     if (lseek(rows->fd, 0, SEEK_SET) < 0)
-        (void)snprintf(rows->error, sizeof(rows->error), "%s", strerror(errno));
+        (void)snprintf(rows->error, sizeof(rows->error), "%s", c_strerror(errno));
 }
 
 /* Append a block to the text, converted to UTF-8. */
@@ -80,7 +82,7 @@ static bool read_more(struct text_rows *rows)
         if (size < 0 && errno == EINTR)
             continue;
         if (size < 0)
-            (void)snprintf(rows->error, sizeof(rows->error), "%s", strerror(errno));
+            (void)snprintf(rows->error, sizeof(rows->error), "%s", c_strerror(errno));
         else
             add_block(rows, bytes_of(block, (size_t)size));
         rows->ended = size <= 0;

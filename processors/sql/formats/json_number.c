@@ -1,10 +1,10 @@
 /* Converts the numbers of a JSON text. See json_read.h. */
 #include <errno.h>
-#include <locale.h>
 #include <math.h>
 #include <stdlib.h>
 
 #include "processors/sql/formats/json_read.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 
 enum {
@@ -154,8 +154,7 @@ static bool convert_short(const struct json_number *number, double *ret)
     return true;
 }
 
-/* Let the C library convert a text. Its functions want a NUL at the end, and the locale "C" for the
- * point; newlocale allocates nothing for this locale. */
+/* Let the C library convert a text. Its functions want a NUL at the end. */
 static int convert_long(struct bytes text, bool is_float, double *ret)
 {
     char short_text[64], *copy = short_text;
@@ -165,9 +164,7 @@ static int convert_long(struct bytes text, bool is_float, double *ret)
         return -ENOMEM;
     memcpy(copy, text.data, text.len);
     copy[text.len] = 0;
-    locale_t c = newlocale(LC_ALL_MASK, "C", NULL);
-    double value = is_float ? (double)strtof_l(copy, NULL, c) : strtod_l(copy, NULL, c);
-    freelocale(c);
+    double value = is_float ? (double)c_strtof(copy, NULL) : c_strtod(copy, NULL);
     if (copy != short_text)
         mem_free(copy);
     if (!isfinite(value))

@@ -1,13 +1,13 @@
 /* bind_query.c - completes whole queries. See bind.h. */
 #include "processors/sql/language/bind.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
 
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/words.h"
+#include "protocol/base/c_locale.h"
 
 void bind_fail(struct sql_binder *binder, struct sql_place place, const char *format, ...)
 {
@@ -79,7 +79,7 @@ static struct bytes default_name(
         return default_name(binder, expr->args[0], index);
     if (expr->kind == EXPR_CALL && expr->name_count && expr->names[0].data[0] == '.')
         return value_bytes(expr->args[1]->constant);
-    if (expr->kind == EXPR_CALL && expr->name_count && isalpha(expr->names[0].data[0]) &&
+    if (expr->kind == EXPR_CALL && expr->name_count && c_isalpha(expr->names[0].data[0]) &&
         !memchr(expr->names[0].data, ' ', expr->names[0].len))
         return expr->names[0];
     int len = snprintf(name, sizeof(name), "column%zu", index + 1);

@@ -1,10 +1,10 @@
 /* bind_types.c - chooses the function of a call by the types of its arguments. See bind.h. */
-#include <ctype.h>
 #include <stdio.h>
 
 #include "processors/sql/language/bind.h"
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/words.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/nearest.h"
 
 /* ---- conversions ----------------------------------------------------------------------------- */
@@ -261,7 +261,7 @@ static void consider(void *context, const struct sql_function *function)
 
 static void offer_function(void *nearest, const struct sql_function *function)
 {
-    if (isalpha((uint8_t)function->name[0]))
+    if (c_isalpha((uint8_t)function->name[0]))
         nearest_offer(nearest, function->name);
 }
 
@@ -288,7 +288,7 @@ static void refuse(struct sql_binder *binder, const struct sql_expr *expr)
     }
     int len = (int)expr->names[0].len, types_len = (int)types.len;
     const char *name = (const char *)expr->names[0].data, *text = (const char *)types.data;
-    if (isalpha((uint8_t)*name))
+    if (c_isalpha((uint8_t)*name))
         bind_fail(binder, expr->place, "%.*s does not take (%.*s); SHOW FUNCTIONS lists the forms",
             len, name, types_len, text ? text : "");
     else

@@ -9,6 +9,7 @@
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/words.h"
 #include "protocol/base/base64.h"
+#include "protocol/base/c_locale.h"
 
 static int64_t power_of_ten(int exponent)
 {
@@ -161,7 +162,7 @@ static bool read_double(struct bytes text, double *ret)
         return false;
     memcpy(copy, text.data, text.len);
     copy[text.len] = '\0';
-    *ret = strtod(copy, &end);
+    *ret = c_strtod(copy, &end);
     return !*end && !strpbrk(copy, "xXpP");
 }
 
@@ -383,7 +384,8 @@ static struct sql_value double_to_scaled(struct sql_frame *frame, double value, 
     double scaled = value * (double)power_of_ten(scale);
     scaled = scale ? round(scaled) : trunc(scaled);
     if (!(scaled >= -9223372036854775808.0 && scaled < 9223372036854775808.0))
-        return sql_row_fails(frame, "%g is outside the range of the type", value);
+        return sql_row_fails(
+            frame, "%s is outside the range of the type", c_format_double("%g", value).text);
     return value_int((int64_t)scaled);
 }
 

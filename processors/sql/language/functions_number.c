@@ -3,6 +3,7 @@
 #include <xxhash.h>
 
 #include "processors/sql/language/eval.h"
+#include "protocol/base/c_locale.h"
 
 static struct sql_value absolute_int(const struct sql_expr *expr, struct sql_frame *frame)
 {
@@ -22,7 +23,8 @@ static struct sql_value same_int(const struct sql_expr *expr, struct sql_frame *
         SQL_ARG(a, 0);                                                                             \
         double result = call(a.d);                                                                 \
         return isnan(result) && !isnan(a.d)                                                        \
-                   ? sql_row_fails(frame, "%s(%g) is not a number", expr->function->name, a.d)     \
+                   ? sql_row_fails(frame, "%s(%s) is not a number", expr->function->name,          \
+                         c_format_double("%g", a.d).text)                                          \
                    : value_double(result);                                                         \
     }
 DEFINE_MATH(absolute_double, fabs)

@@ -1,10 +1,10 @@
 /* functions_time.c - functions of times. All of them work in UTC. See eval.h. */
-#include <ctype.h>
 #include <stdio.h>
 
 #include "processors/sql/formats/iso_time.h"
 #include "processors/sql/language/eval.h"
 #include "processors/sql/language/words.h"
+#include "protocol/base/c_locale.h"
 
 enum unit {
     UNIT_YEAR,
@@ -186,7 +186,7 @@ static struct sql_value format_time(const struct sql_expr *expr, struct sql_fram
 static bool take_number(struct bytes *text, int digits, int *ret)
 {
     int number = 0, count = 0;
-    for (; count < digits && text->len && isdigit(text->data[0]); count++) {
+    for (; count < digits && text->len && c_isdigit(text->data[0]); count++) {
         number = number * 10 + text->data[0] - '0';
         *text = bytes_of(text->data + 1, text->len - 1);
     }

@@ -1,12 +1,12 @@
 /* parse.c - tokens, names, types and intervals. See parse.h. */
 #include "processors/sql/language/parse.h"
 
-#include <ctype.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "processors/sql/language/words.h"
+#include "protocol/base/c_locale.h"
 
 void *sql_new(struct arena *arena, size_t size)
 {
@@ -99,7 +99,7 @@ void parse_need_word(struct sql_parser *parser, const char *word)
 {
     char upper[32] = "";
     for (size_t i = 0; word[i] && i + 1 < sizeof(upper); i++)
-        upper[i] = (char)toupper(word[i]);
+        upper[i] = (char)c_toupper(word[i]);
     if (!parse_word(parser, word))
         parse_expected(parser, upper);
 }
@@ -186,7 +186,7 @@ static bool scale_interval(struct bytes number, int64_t unit, int64_t *ret_ms)
     if (number.len == 0 || number.len > 15 || !unit)
         return false;
     memcpy(text, number.data, number.len);
-    double value = strtod(text, &end) * (double)unit;
+    double value = c_strtod(text, &end) * (double)unit;
     if (*end || value < 0 || value > 1e15 || value != (double)(int64_t)value)
         return false;
     *ret_ms = (int64_t)value;
@@ -196,7 +196,7 @@ static bool scale_interval(struct bytes number, int64_t unit, int64_t *ret_ms)
 bool sql_interval_text(struct bytes text, int64_t *ret_ms)
 {
     size_t digits = 0, from, to = text.len;
-    while (digits < text.len && (isdigit(text.data[digits]) || text.data[digits] == '.'))
+    while (digits < text.len && (c_isdigit(text.data[digits]) || text.data[digits] == '.'))
         digits++;
     for (from = digits; from < to && text.data[from] == ' ';)
         from++;

@@ -4,6 +4,7 @@
 
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/words.h"
+#include "protocol/base/c_locale.h"
 
 static struct sql_expr *new_expr(struct sql_parser *parser, enum sql_expr_kind kind, uint32_t at)
 {
@@ -67,7 +68,7 @@ static struct sql_expr *parse_number(struct sql_parser *parser)
         parse_fail(parser, "this number is too large for BIGINT; with a point it is a DOUBLE");
         return literal(parser, token->at, SQL_NULL, value_null());
     }
-    return literal(parser, token->at, SQL_DOUBLE, value_double(strtod(text, NULL)));
+    return literal(parser, token->at, SQL_DOUBLE, value_double(c_strtod(text, NULL)));
 }
 
 /* Return the literal after the words TIMESTAMP or DATE. */

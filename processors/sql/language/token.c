@@ -1,11 +1,11 @@
 /* token.c - see token.h. */
 #include "processors/sql/language/token.h"
 
-#include <ctype.h>
 #include <stdarg.h>
 #include <stdio.h>
 
 #include "processors/sql/language/words.h"
+#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/url_passwords.h"
 
@@ -162,13 +162,13 @@ static struct bytes quoted(struct lexer *lexer, char quote)
 
 static bool starts_word(int c)
 {
-    return isalpha(c) || c == '_' || c == '$' || c >= 0x80;
+    return c_isalpha(c) || c == '_' || c == '$' || c >= 0x80;
 }
 
 static struct bytes word(struct lexer *lexer)
 {
     size_t from = lexer->at;
-    while (starts_word(peek(lexer, 0)) || isdigit(peek(lexer, 0))) {
+    while (starts_word(peek(lexer, 0)) || c_isdigit(peek(lexer, 0))) {
         if (space_len(lexer))
             break;
         lexer->at++;
@@ -179,14 +179,14 @@ static struct bytes word(struct lexer *lexer)
 static struct bytes number(struct lexer *lexer)
 {
     size_t from = lexer->at;
-    while (isdigit(peek(lexer, 0)))
+    while (c_isdigit(peek(lexer, 0)))
         lexer->at++;
     if (peek(lexer, 0) == '.' && peek(lexer, 1) != '.')
-        for (lexer->at++; isdigit(peek(lexer, 0));)
+        for (lexer->at++; c_isdigit(peek(lexer, 0));)
             lexer->at++;
     int sign = peek(lexer, 1) == '+' || peek(lexer, 1) == '-';
-    if ((peek(lexer, 0) | 0x20) == 'e' && isdigit(peek(lexer, 1 + (size_t)sign)))
-        for (lexer->at += 1 + (size_t)sign; isdigit(peek(lexer, 0));)
+    if ((peek(lexer, 0) | 0x20) == 'e' && c_isdigit(peek(lexer, 1 + (size_t)sign)))
+        for (lexer->at += 1 + (size_t)sign; c_isdigit(peek(lexer, 0));)
             lexer->at++;
     if (starts_word(peek(lexer, 0)) && !space_len(lexer))
         sql_fail(lexer->error, (uint32_t)from, (uint32_t)lexer->at + 1,
@@ -233,7 +233,7 @@ static struct bytes sign(struct lexer *lexer)
                 "this is a typographic quote: write %s", i < 2 ? "'" : "\"");
     }
     sql_fail(lexer->error, (uint32_t)lexer->at, (uint32_t)lexer->at + 1,
-        isprint(peek(lexer, 0)) ? "unexpected character '%c'" : "unexpected character 0x%02x",
+        c_isprint(peek(lexer, 0)) ? "unexpected character '%c'" : "unexpected character 0x%02x",
         peek(lexer, 0));
     lexer->at++;
     return bytes_of("", 0);
@@ -248,13 +248,13 @@ static struct sql_token next_token(struct lexer *lexer)
     bool typographic = follows(lexer, "\xe2\x80\x98") || follows(lexer, "\xe2\x80\x99") ||
                        follows(lexer, "\xe2\x80\x9c") || follows(lexer, "\xe2\x80\x9d");
     if (c >= 0) {
-        token.kind = c == '\''                                             ? TOKEN_STRING
-                     : c == '"' || c == '`'                                ? TOKEN_NAME
-                     : typographic                                         ? TOKEN_SIGN
-                     : (c | 0x20) == 'x' && peek(lexer, 1) == '\''         ? TOKEN_BYTES
-                     : starts_word(c)                                      ? TOKEN_WORD
-                     : isdigit(c) || (c == '.' && isdigit(peek(lexer, 1))) ? TOKEN_NUMBER
-                                                                           : TOKEN_SIGN;
+        token.kind = c == '\''                                                 ? TOKEN_STRING
+                     : c == '"' || c == '`'                                    ? TOKEN_NAME
+                     : typographic                                             ? TOKEN_SIGN
+                     : (c | 0x20) == 'x' && peek(lexer, 1) == '\''             ? TOKEN_BYTES
+                     : starts_word(c)                                          ? TOKEN_WORD
+                     : c_isdigit(c) || (c == '.' && c_isdigit(peek(lexer, 1))) ? TOKEN_NUMBER
+                                                                               : TOKEN_SIGN;
         token.text = token.kind == TOKEN_STRING   ? quoted(lexer, '\'')
                      : token.kind == TOKEN_NAME   ? quoted(lexer, (char)c)
                      : token.kind == TOKEN_BYTES  ? hex_bytes(lexer)

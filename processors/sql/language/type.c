@@ -1,10 +1,10 @@
 /* type.c - see type.h. */
 #include "processors/sql/language/type.h"
 
-#include <ctype.h>
 #include <math.h>
 
 #include "processors/sql/language/words.h"
+#include "protocol/base/c_locale.h"
 
 bool sql_type_equal(struct sql_type a, struct sql_type b)
 {
@@ -55,9 +55,9 @@ void sql_type_write(struct out *out, struct sql_type type)
 
 void sql_name_write(struct out *out, struct bytes name)
 {
-    bool plain = name.len > 0 && !isdigit(name.data[0]) && !word_is_reserved(name);
+    bool plain = name.len > 0 && !c_isdigit(name.data[0]) && !word_is_reserved(name);
     for (size_t i = 0; i < name.len; i++)
-        plain &= isalnum(name.data[i]) || name.data[i] == '_';
+        plain &= c_isalnum(name.data[i]) || name.data[i] == '_';
     if (plain) {
         out_bytes(out, name.data, name.len);
         return;

@@ -3,18 +3,18 @@
 #define SQL_WORDS_H
 
 #include <stdbool.h>
-#include <strings.h>
 
 #include "protocol/base/bytes.h"
+#include "protocol/base/c_locale.h"
 
 static inline bool word_equal(struct bytes word, const char *text)
 {
     size_t len = strlen(text);
-    return word.len == len && strncasecmp((const char *)word.data, text, len) == 0;
+    return word.len == len && c_strncasecmp((const char *)word.data, text, len) == 0;
 }
 static inline bool word_same(struct bytes a, struct bytes b)
 {
-    return a.len == b.len && strncasecmp((const char *)a.data, (const char *)b.data, a.len) == 0;
+    return a.len == b.len && c_strncasecmp((const char *)a.data, (const char *)b.data, a.len) == 0;
 }
 /* Return whether a name must be quoted because the word has a meaning of its own everywhere. */
 bool word_is_reserved(struct bytes word);

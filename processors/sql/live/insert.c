@@ -8,6 +8,7 @@
 #include "processors/sql/language/words.h"
 #include "processors/sql/rows/encode.h"
 #include "processors/sql/rows/writer.h"
+#include "protocol/base/c_locale.h"
 
 struct inserting {
     const struct sql_relation *relation;
@@ -129,7 +130,7 @@ static bool insert_row(struct inserting *inserting, struct sql_expr **row, struc
     int r =
         sql_encode(inserting->encoder, inserting->values, &inserting->value, error, sizeof(error));
     if (r < 0)
-        return refuse(inserting, row[0]->place, *error ? error : strerror(-r));
+        return refuse(inserting, row[0]->place, *error ? error : c_strerror(-r));
     struct bytes value = bytes_of(inserting->value.data, inserting->value.len);
     ret->value = r == 1 ? bytes_of(NULL, 0) : bytes_or_empty(value);
     ret->ts = value_is_null(inserting->values[ts]) ? INT64_MIN : inserting->values[ts].i;
