@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "processors/sql/formats/iso_time.h"
+#include "protocol/base/terminal.h"
 
 size_t log_line_format(
     char *to, size_t size, int64_t wall_ms, enum log_level level, const char *text)
@@ -15,14 +16,7 @@ size_t log_line_format(
     size_t used = len < 0 ? 0 : (size_t)len;
     if (used > size - 2)
         used = size - 2;
-    for (size_t i = 0; i < used; i++) {
-        unsigned char c = (unsigned char)to[i];
-        bool wide = i + 1 < used && c == 0xc2 && (unsigned char)to[i + 1] < 0xa0; /* U+0080 ... */
-        if (c < 0x20 || c == 0x7f || wide)
-            to[i] = '?';
-        if (wide)
-            to[++i] = '?';
-    }
+    used = terminal_filter(to, used, false);
     to[used] = '\n';
     to[used + 1] = 0;
     return used + 1;

@@ -19,6 +19,7 @@
 #include "broker/setup/secure_setup.h"
 #include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/base/terminal.h"
 #include "protocol/messages.h"
 #include "storage/platform/read_file.h"
 
@@ -71,7 +72,7 @@ static bool starts_with(const char *text, const char *with)
 
 static int serve_usage_error(const char *what, const char *word)
 {
-    (void)fprintf(stderr, "millrace serve: %s '%s'\nSee: millrace serve --help\n", what, word);
+    terminal_message("millrace serve: %s '%s'\nSee: millrace serve --help\n", what, word);
     return -EINVAL;
 }
 
@@ -240,7 +241,7 @@ static int load_config(
     out_bytes(&report->warnings, "", 1);
     if (report->errors.len == 0)
         return 0;
-    (void)fwrite(report->errors.data, 1, report->errors.len, stderr);
+    terminal_message("%.*s", (int)report->errors.len, (const char *)report->errors.data);
     return -EINVAL;
 }
 
@@ -250,7 +251,7 @@ static void print_config(const struct broker_config *config)
 {
     struct out text = { 0 };
     broker_config_print(config, &text);
-    (void)fwrite(text.data, 1, text.len, stdout);
+    (void)terminal_data(bytes_of(text.data, text.len));
     out_done(&text);
 }
 
@@ -258,25 +259,25 @@ static void print_apis(void)
 {
     size_t count;
     const struct api *table = api_table(&count);
-    (void)printf("%-4s %-28s %-8s %s\n", "KEY", "API", "SERVED", "ADVERTISED");
+    terminal_print("%-4s %-28s %-8s %s\n", "KEY", "API", "SERVED", "ADVERTISED");
     for (size_t i = 0; i < count; i++) {
         const struct api_schema *schema = api_schema_find(table[i].key);
         char served[16];
         (void)snprintf(served, sizeof(served), "%d-%d", schema->served.min, schema->served.max);
-        (void)printf("%-4d %-28s %-8s %d-%d\n", schema->key, schema->name, served,
+        terminal_print("%-4d %-28s %-8s %d-%d\n", schema->key, schema->name, served,
             schema->advertised.min, schema->advertised.max);
     }
     const struct absent_api *absent = absent_apis(&count);
-    (void)printf("\n%-4s %-28s %s\n", "KEY", "NOT OFFERED", "WHY");
+    terminal_print("\n%-4s %-28s %s\n", "KEY", "NOT OFFERED", "WHY");
     for (size_t i = 0; i < count; i++)
-        (void)printf("%-4d %-28s %s\n", absent[i].key, absent[i].name, absent[i].why);
+        terminal_print("%-4d %-28s %s\n", absent[i].key, absent[i].name, absent[i].why);
 }
 
 static int flush_stdout(void)
 {
-    if (fflush(stdout) == 0)
+    if (fflush(stdout) == 0 && !ferror(stdout))
         return EXIT_SUCCESS;
-    (void)fprintf(stderr, "millrace serve: cannot write the output: %s\n", c_strerror(errno));
+    terminal_message("millrace serve: cannot write the output: %s\n", c_strerror(errno));
     return EXIT_FAILURE;
 }
 
@@ -289,7 +290,7 @@ static int check_certificates(const struct broker_config *config)
     struct out why = { 0 };
     int status = tls_check_listeners(config, &why);
     if (status)
-        (void)fprintf(stderr, "%.*s\n", (int)why.len, (const char *)why.data);
+        terminal_message("%.*s\n", (int)why.len, (const char *)why.data);
     out_done(&why);
     return status ? EXIT_USAGE : EXIT_SUCCESS;
 }
@@ -297,7 +298,7 @@ static int check_certificates(const struct broker_config *config)
 static int report_setup(int status, struct out *why)
 {
     if (status)
-        (void)fprintf(stderr, "millrace serve: %.*s\n", (int)why->len, (const char *)why->data);
+        terminal_message("millrace serve: %.*s\n", (int)why->len, (const char *)why->data);
     out_done(why);
     return status ? EXIT_USAGE : EXIT_SUCCESS;
 }
@@ -326,7 +327,7 @@ static int run_with_config(const struct serve_options *options, struct secure_se
             if (options->action == ACTION_PRINT_CONFIG)
                 print_config(&config);
             else
-                (void)fputs(warnings, stderr);
+                terminal_message("%s", warnings);
             code = flush_stdout();
             if (options->action == ACTION_CHECK && code == EXIT_SUCCESS)
                 code = check_certificates(&config);
@@ -367,7 +368,7 @@ int serve_main(int argc, char **argv)
     if (status) {
         code = EXIT_USAGE;
     } else if (options.action == ACTION_HELP) {
-        (void)fputs(help, stdout);
+        terminal_print("%s", help);
         code = flush_stdout();
     } else if (options.action == ACTION_PRINT_APIS) {
         print_apis();

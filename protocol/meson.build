@@ -11,6 +11,7 @@ protocol_sources = files(
   'base/nearest.c',
   'base/random.c',
   'base/scope.c',
+  'base/terminal.c',
   'base/thread.c',
   'base/tree.c',
   'base/url_passwords.c',

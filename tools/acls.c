@@ -13,6 +13,7 @@
 #include "broker/authorization/rule_names.h"
 #include "broker/request/access.h"
 #include "protocol/base/mem.h"
+#include "tools/print_json.h"
 #include "tools/process_request.h"
 #include "tools/table.h"
 
@@ -136,7 +137,7 @@ static int list_run(struct settings *common)
     json_decref(response);
     response = json_pack("{s:o}", "rules", listed);
     if (settings->process.json)
-        process_print(response);
+        print_json(json_incref(response));
     else
         print_rules(listed);
     json_decref(response);
@@ -277,7 +278,7 @@ static int change(struct settings *common, const char *method, bool removes)
     if (code)
         return code;
     if (settings->process.json)
-        process_print(response);
+        print_json(json_incref(response));
     else
         print_rules(json_object_get(response, "rules"));
     json_decref(response);

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "protocol/base/mem.h"
+#include "protocol/base/terminal.h"
 #include "tools/command.h"
 
 enum { LINK_SIZE = 4096 };
@@ -21,7 +22,7 @@ static bool try_client(const char *directory, const char *below, char **argv)
     (void)execv(path, argv);
     bool missing = errno == ENOENT;
     if (!missing)
-        (void)fprintf(stderr, "millrace: cannot start %s: %s\n", path, strerror(errno));
+        terminal_message("millrace: cannot start %s: %s\n", path, strerror(errno));
     mem_free(path);
     return missing;
 }
@@ -32,7 +33,7 @@ int client_program_run(char **argv)
     ssize_t len = readlink("/proc/self/exe", self, sizeof(self) - 1);
 
     if (len < 0) {
-        (void)fprintf(stderr, "millrace: cannot read /proc/self/exe: %s\n", strerror(errno));
+        terminal_message("millrace: cannot read /proc/self/exe: %s\n", strerror(errno));
         return EXIT_FAILED;
     }
     self[len] = '\0';
@@ -42,9 +43,8 @@ int client_program_run(char **argv)
     (void)fflush(stdout);
     if (try_client(self, "millrace-client", argv) &&
         try_client(self, "../libexec/millrace/millrace-client", argv))
-        (void)fprintf(stderr,
-            "millrace: the program millrace-client is missing; it must be in %s or "
-            "%s/../libexec/millrace\n",
+        terminal_message("millrace: the program millrace-client is missing; it must be in %s or "
+                         "%s/../libexec/millrace\n",
             self, self);
     return EXIT_FAILED;
 }

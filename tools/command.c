@@ -19,6 +19,7 @@
 
 #include "protocol/base/mem.h"
 #include "protocol/base/nearest.h"
+#include "protocol/base/terminal.h"
 
 enum { PATH_SIZE = 128, ERROR_SIZE = 512, HELP_COLUMN = 30 };
 
@@ -40,9 +41,9 @@ void command_error(const struct settings *settings, const char *format, ...)
     va_list arguments;
 
     va_start(arguments, format);
-    (void)fprintf(stderr, "millrace %s: ", settings->path);
-    (void)vfprintf(stderr, format, arguments);
-    (void)fputc('\n', stderr);
+    terminal_message("millrace %s: ", settings->path);
+    terminal_vmessage(format, arguments);
+    terminal_message("\n");
     va_end(arguments);
 }
 
@@ -261,11 +262,11 @@ void command_settings_done(const struct command *command, struct settings *setti
 static void print_column(const char *text, const char *preset)
 {
     for (const char *end; (end = strchr(text, '\n')); text = end + 1)
-        printf("%.*s\n%*s", (int)(end - text), text, HELP_COLUMN, "");
-    printf("%s", text);
+        terminal_print("%.*s\n%*s", (int)(end - text), text, HELP_COLUMN, "");
+    terminal_print("%s", text);
     if (preset)
-        printf(" (default: %s)", preset);
-    printf("\n");
+        terminal_print(" (default: %s)", preset);
+    terminal_print("\n");
 }
 
 static void print_options(const struct option *option)
@@ -276,34 +277,34 @@ static void print_options(const struct option *option)
         int len = snprintf(left, sizeof(left), "  %s--%s%s%s", option->letter ? letter : "    ",
             option->name, option->value ? " " : "", option->value ? option->value : "");
         if (len >= HELP_COLUMN - 1)
-            printf("%s\n%*s", left, HELP_COLUMN, "");
+            terminal_print("%s\n%*s", left, HELP_COLUMN, "");
         else
-            printf("%-*s", HELP_COLUMN, left);
+            terminal_print("%-*s", HELP_COLUMN, left);
         print_column(option->help, option->preset);
     }
 }
 
 static void print_help(const struct command *command, const char *path)
 {
-    printf("Usage: %s %s\n\n%s\n", path, command->synopsis, command->summary);
+    terminal_print("Usage: %s %s\n\n%s\n", path, command->synopsis, command->summary);
     if (command->commands) {
-        printf("\nCommands:\n");
+        terminal_print("\nCommands:\n");
         for (const struct command *child = command->commands; child->name; child++)
-            printf("  %-20s %s\n", child->name, child->summary);
+            terminal_print("  %-20s %s\n", child->name, child->summary);
     } else {
-        printf("\nOptions:\n");
+        terminal_print("\nOptions:\n");
         for (size_t i = 0; i < TABLE_COUNT; i++)
             print_options(option_table(command, i));
     }
     if (command->details)
-        printf("\n%s", command->details);
+        terminal_print("\n%s", command->details);
 }
 
 /* ---- running -------------------------------------------------------------------------------- */
 
 static int usage_error(const char *path, const char *text)
 {
-    (void)fprintf(stderr, "%s: %s\nSee: %s --help\n", path, text, path);
+    terminal_message("%s: %s\nSee: %s --help\n", path, text, path);
     return EXIT_USAGE;
 }
 
@@ -338,7 +339,7 @@ static int finish_output(const char *path, int code)
     if (fflush(stdout) != 0 || broken) {
         if (errno == EPIPE)
             return code;
-        (void)fprintf(stderr, "%s: cannot write the output: %s\n", path, strerror(errno));
+        terminal_message("%s: cannot write the output: %s\n", path, strerror(errno));
         return code == EXIT_DONE ? EXIT_FAILED : code;
     }
     return code;

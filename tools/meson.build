@@ -25,7 +25,7 @@ embedded = custom_target('embedded.c', output: 'embedded.c', depend_files: templ
   command: [python, embed, '@OUTPUT@', template_arguments])
 
 tools_lib = static_library('tools', 'client/interrupt.c', 'client/when.c', 'character.c', 'command.c', 'control.c',
-  'client_program.c', 'link.c', 'link_request.c', 'process.c', 'process_load.c', 'process_request.c',
+  'client_program.c', 'link.c', 'link_request.c', 'print_json.c', 'process.c', 'process_load.c', 'process_request.c',
   'process_rewind.c', 'process_run.c', 'process_show.c', 'table.c', 'template.c', 'top_figures.c', 'top_screen.c',
   embedded,
   dependencies: [protocol_dep, jansson_dep, http_parser_dep], include_directories: root_include)

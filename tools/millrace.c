@@ -17,6 +17,7 @@
 #include "processors/isolation/worker_main.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/nearest.h"
+#include "protocol/base/terminal.h"
 #include "tools/acls.h"
 #include "tools/bench/command.h"
 #include "tools/client_program.h"
@@ -66,10 +67,10 @@ static int unknown_command(const char *word)
     nearest_init(&nearest, word);
     for (size_t i = 0; i < ARRAY_COUNT(names); i++)
         nearest_offer(&nearest, names[i]);
-    (void)fprintf(stderr, "millrace: unknown %s '%s'", word[0] == '-' ? "option" : "command", word);
+    terminal_message("millrace: unknown %s '%s'", word[0] == '-' ? "option" : "command", word);
     if (nearest.best)
-        (void)fprintf(stderr, "; did you mean '%s'?", nearest.best);
-    (void)fprintf(stderr, "\nSee: millrace --help\n");
+        terminal_message("; did you mean '%s'?", nearest.best);
+    terminal_message("\nSee: millrace --help\n");
     return EXIT_USAGE;
 }
 
@@ -111,9 +112,10 @@ static int run_single(const struct command *commands, int argc, char **argv)
 
 static int print_text(const char *text)
 {
-    if (fputs(text, stdout) >= 0 && fflush(stdout) == 0)
+    terminal_print("%s", text);
+    if (fflush(stdout) == 0 && !ferror(stdout))
         return EXIT_DONE;
-    (void)fprintf(stderr, "millrace: cannot write the output: %s\n", strerror(errno));
+    terminal_message("millrace: cannot write the output: %s\n", strerror(errno));
     return EXIT_FAILED;
 }
 
@@ -137,7 +139,7 @@ int main(int argc, char **argv)
 
     fill_standard_descriptors();
     if (argc < 2) {
-        (void)fputs(help, stderr);
+        terminal_message("%s", help);
         return EXIT_USAGE;
     }
     for (size_t i = 0; i < ARRAY_COUNT(client_commands); i++)

@@ -15,7 +15,9 @@
 
 #include "protocol/base/bytes.h"
 #include "protocol/base/mem.h"
+#include "protocol/base/terminal.h"
 #include "tools/control.h"
+#include "tools/print_json.h"
 #include "tools/process_load.h"
 #include "tools/process_query.h"
 #include "tools/process_rewind.h"
@@ -103,7 +105,7 @@ static int process_list_run(struct settings *base)
     if (code)
         return code;
     if (settings->json)
-        process_print(response);
+        print_json(json_incref(response));
     else
         print_table(json_object_get(response, "processors"));
     json_decref(response);
@@ -131,7 +133,7 @@ static int process_show_run(struct settings *base)
     if (!found)
         command_error(base, "no processor '%s' is loaded", name);
     else if (settings->json)
-        process_print(found);
+        print_json(json_incref(found));
     else
         process_show(found);
     json_decref(response);
@@ -163,9 +165,9 @@ static int process_unload_run(struct settings *base)
     if (code)
         return code;
     if (settings->process.json)
-        process_print(response);
+        print_json(json_incref(response));
     else
-        printf(
+        terminal_print(
             "%s: unloaded%s\n", base->arguments.items[0], settings->forget ? " and forgotten" : "");
     json_decref(response);
     return EXIT_DONE;
@@ -184,9 +186,9 @@ static int process_skip_run(struct settings *base)
     if (code)
         return code;
     if (settings->json)
-        process_print(response);
+        print_json(json_incref(response));
     else
-        printf("%s: skipped %" JSON_INTEGER_FORMAT " record(s); see the topic %s.dead\n",
+        terminal_print("%s: skipped %" JSON_INTEGER_FORMAT " record(s); see the topic %s.dead\n",
             base->arguments.items[0], json_integer_value(json_object_get(response, "skipped")),
             base->arguments.items[0]);
     json_decref(response);
@@ -224,8 +226,8 @@ static int process_new_run(struct settings *base)
         command_error(
             base, "cannot write %s: %s", (const char *)failed_path.data, strerror(-error));
     else
-        printf("%s: created. Next:\n  make -C %s\n  millrace process load %s/%s.so\n", directory,
-            directory, directory, name);
+        terminal_print("%s: created. Next:\n  make -C %s\n  millrace process load %s/%s.so\n",
+            directory, directory, directory, name);
     out_done(&failed_path);
     return error ? EXIT_FAILED : EXIT_DONE;
 }

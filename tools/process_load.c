@@ -3,11 +3,12 @@
 
 #include <errno.h>
 #include <limits.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "protocol/base/mem.h"
+#include "protocol/base/terminal.h"
+#include "tools/print_json.h"
 
 const struct option process_load_options[] = {
     { 'n', "name", "NAME", "name of the processor (default: the one its file declares)", NULL,
@@ -87,9 +88,9 @@ int process_load_run(struct settings *base)
         return code;
     const char *name = json_string_value(json_object_get(response, "name"));
     if (settings->process.json)
-        process_print(response);
+        print_json(json_incref(response));
     else
-        printf("%s: loaded\n", name ? name : "?");
+        terminal_print("%s: loaded\n", name ? name : "?");
     json_decref(response);
     return EXIT_DONE;
 }

@@ -15,6 +15,7 @@
 #include "tools/client/line.h"
 #include "tools/client/when.h"
 #include "tools/control.h"
+#include "tools/print_json.h"
 #include "tools/state_rows.h"
 
 enum { ROWS_SPARE = 10000 }; /* with --limit: sort when there are so many more rows */
@@ -151,7 +152,7 @@ int process_query_run(struct settings *base)
         code = EXIT_FAILED;
     }
     for (size_t i = 0; !code && settings->process.json && i < rows.count; i++)
-        process_print(rows.rows[i].row);
+        print_json(json_incref(rows.rows[i].row));
     if (!code && !settings->process.json)
         state_rows_print(&rows, !one_key);
     state_rows_done(&rows);

@@ -31,9 +31,3 @@ int process_request(const struct process_settings *settings, const char *method,
     mem_free(socket);
     return code;
 }
-
-void process_print(const json_t *value)
-{
-    (void)json_dumpf(value, stdout, JSON_COMPACT);
-    (void)putchar('\n');
-}

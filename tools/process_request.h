@@ -19,7 +19,5 @@ extern const struct option process_options[];
 /* Send a request with control_request. Prints a message after an error. */
 int process_request(const struct process_settings *settings, const char *method, const char *path,
     json_t *body, json_t **ret) MUST_CHECK;
-/* Print a line of JSON. */
-void process_print(const json_t *value);
 
 #endif

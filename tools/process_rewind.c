@@ -1,12 +1,13 @@
 /* Starts a processor again at another position, without state. See process_rewind.h. */
 #include "tools/process_rewind.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "protocol/base/mem.h"
+#include "protocol/base/terminal.h"
 #include "tools/client/when.h"
 #include "tools/control.h"
+#include "tools/print_json.h"
 
 const struct option process_rewind_options[] = {
     { 0, "to", "WHEN",
@@ -82,9 +83,9 @@ int process_rewind_run(struct settings *base)
     if (code)
         return code;
     if (settings->process.json)
-        process_print(response);
+        print_json(json_incref(response));
     else
-        printf("%s: rewound\n", base->arguments.items[0]);
+        terminal_print("%s: rewound\n", base->arguments.items[0]);
     json_decref(response);
     return EXIT_DONE;
 }

@@ -7,15 +7,16 @@
  */
 #include "tools/process_run.h"
 
-#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "protocol/base/bytes.h"
 #include "protocol/base/mem.h"
+#include "protocol/base/terminal.h"
 #include "tools/client/interrupt.h"
 #include "tools/client_program.h"
 #include "tools/control.h"
+#include "tools/print_json.h"
 #include "tools/process_load.h"
 
 enum {
@@ -124,8 +125,9 @@ static void show_progress(struct run *run)
 {
     if (!isatty(STDERR_FILENO))
         return;
-    (void)fprintf(stderr,
-        "\r\033[K%s: %" JSON_INTEGER_FORMAT " records processed, %" JSON_INTEGER_FORMAT " left",
+    terminal_erase_line();
+    terminal_message("%s: %" JSON_INTEGER_FORMAT " records processed, %" JSON_INTEGER_FORMAT
+                     " left",
         run->name, run->records, run->lag);
     run->shows = true;
 }
@@ -133,7 +135,7 @@ static void show_progress(struct run *run)
 static void hide_progress(struct run *run)
 {
     if (run->shows)
-        (void)fputs("\r\033[K", stderr);
+        terminal_erase_line();
     run->shows = false;
 }
 
@@ -218,15 +220,16 @@ static void print_result(const struct run *run)
     if (run->settings->process.json) {
         json_t *result = json_pack("{s:s, s:I, s:I, s:I}", "name", run->name, "records",
             run->records, "emitted", run->emitted, "dead", run->dead);
-        process_print(result);
+        print_json(json_incref(result));
         json_decref(result);
         return;
     }
-    printf("%s: %" JSON_INTEGER_FORMAT " records processed, %" JSON_INTEGER_FORMAT " written\n",
+    terminal_print("%s: %" JSON_INTEGER_FORMAT " records processed, %" JSON_INTEGER_FORMAT
+                   " written\n",
         run->name, run->records, run->emitted);
     if (run->dead)
-        printf("%" JSON_INTEGER_FORMAT " records could not be processed; see %.*s\n", run->dead,
-            (int)run->dead_topics.len, (const char *)run->dead_topics.data);
+        terminal_print("%" JSON_INTEGER_FORMAT " records could not be processed; see %.*s\n",
+            run->dead, (int)run->dead_topics.len, (const char *)run->dead_topics.data);
 }
 
 /* ---- another cluster ------------------------------------------------------------------------- */

@@ -1,17 +1,22 @@
 /* Prints all that the broker reports about one processor. See process_show.h. */
 #include "tools/process_show.h"
 
-#include <stdio.h>
 #include <string.h>
+
+#include "protocol/base/terminal.h"
 
 static void print_scalar(const json_t *value)
 {
+    struct out text = { 0 };
+    size_t flags = JSON_COMPACT | JSON_ENCODE_ANY, len = json_dumpb(value, NULL, 0, flags);
     if (json_is_string(value))
-        (void)fputs(json_string_value(value), stdout);
+        out_text(&text, json_string_value(value));
     else if (json_is_null(value))
-        (void)putchar('-');
+        out_text(&text, "-");
     else
-        (void)json_dumpf(value, stdout, JSON_COMPACT | JSON_ENCODE_ANY);
+        (void)json_dumpb(value, (char *)out_add(&text, len), len, flags);
+    terminal_print("%.*s", (int)text.len, text.len ? (const char *)text.data : "");
+    out_done(&text);
 }
 
 static void print_array(const json_t *array)
@@ -20,7 +25,7 @@ static void print_array(const json_t *array)
     const json_t *item;
     json_array_foreach(array, i, item)
     {
-        (void)fputs(i ? ", " : "", stdout);
+        terminal_print("%s", i ? ", " : "");
         print_scalar(item);
     }
 }
@@ -31,17 +36,17 @@ void process_show(json_t *processor)
     json_t *value, *inner;
     json_object_foreach(processor, key, value)
     {
-        printf("%-15s", key);
+        terminal_print("%-15s", key);
         if (json_is_array(value))
             print_array(value);
         else if (!json_is_object(value))
             print_scalar(value);
-        (void)putchar('\n');
+        terminal_print("\n");
         json_object_foreach(value, inner_key, inner)
         {
-            printf("    %s = ", inner_key);
+            terminal_print("    %s = ", inner_key);
             print_scalar(inner);
-            (void)putchar('\n');
+            terminal_print("\n");
         }
     }
 }

@@ -22,11 +22,13 @@
 #include "processors/driver/driver.h"
 #include "processors/plugin/plugin.h"
 #include "protocol/base/mem.h"
+#include "protocol/base/terminal.h"
 #include "storage/platform/clock.h"
 #include "tools/client/input.h"
 #include "tools/client/line.h"
 #include "tools/client/record.h"
 #include "tools/fatal_signal.h"
+#include "tools/print_json.h"
 #include "tools/state_rows.h"
 
 enum {
@@ -91,7 +93,7 @@ struct test {
 static void flush_output(struct test *test)
 {
     /* command_main reports an error of stdout. */
-    (void)fwrite(test->out.data, 1, test->out.len, stdout);
+    (void)terminal_data(bytes_of(test->out.data, test->out.len));
     (void)fflush(stdout);
     test->out.len = 0;
 }
@@ -139,7 +141,7 @@ static void print_line(void *context, const char *processor, int level, const ch
 {
     static const char *const levels[] = { "error", "warning", "info", "debug" };
     flush_output(context);
-    (void)fprintf(stderr, "%s: %s: %s\n", processor,
+    terminal_message("%s: %s: %s\n", processor,
         levels[level >= MR_LOG_ERROR && level <= MR_LOG_DEBUG ? level : MR_LOG_INFO], text);
 }
 
@@ -147,13 +149,12 @@ static void print_counters(const struct test *test)
 {
     struct driver_summary sum;
     for (size_t i = 0; driver_summary(test->driver, i, &sum); i++) {
-        (void)fprintf(stderr,
-            "%s: %" PRIu64 " records, %" PRIu64 " emitted, %" PRIu64 " late, %" PRIu64
-            " dropped, %" PRIu64 " dead\n",
+        terminal_message("%s: %" PRIu64 " records, %" PRIu64 " emitted, %" PRIu64 " late, %" PRIu64
+                         " dropped, %" PRIu64 " dead\n",
             sum.processor, sum.records, sum.emitted, sum.late, sum.dropped, sum.dead);
         for (size_t j = 0; j < sum.metric_count; j++)
-            (void)fprintf(stderr, "%s: %s = %" PRId64 "\n", sum.processor, sum.metrics[j].name,
-                sum.metrics[j].value);
+            terminal_message(
+                "%s: %s = %" PRId64 "\n", sum.processor, sum.metrics[j].name, sum.metrics[j].value);
         mem_free(sum.metrics);
     }
 }
@@ -309,9 +310,7 @@ static bool print_store(const struct test *test, const char *processor, size_t i
     for (size_t i = 0; i < rows.count; i++) {
         json_t *line = json_pack("{s:s, s:s}", "processor", processor, "store", name);
         (void)json_object_update(line, rows.rows[i].row);
-        (void)json_dumpf(line, stdout, JSON_COMPACT);
-        (void)putchar('\n');
-        json_decref(line);
+        print_json(line);
     }
     state_rows_done(&rows);
     return name;

@@ -3,9 +3,11 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "broker/state_json.h"
 #include "protocol/base/mem.h"
+#include "protocol/base/terminal.h"
 #include "tools/table.h"
 
 void state_rows_add(struct state_rows *rows, json_t *row)
@@ -89,6 +91,16 @@ static size_t choose_columns(const json_t *row, bool with_key, const struct colu
     return count;
 }
 
+/* Print a value that is no part of a table. A program gets it unchanged. */
+static void print_alone(const char *text)
+{
+    if (isatty(STDOUT_FILENO))
+        terminal_print("%s", text);
+    else
+        (void)terminal_data(bytes_text(text));
+    terminal_print("\n");
+}
+
 void state_rows_print(const struct state_rows *rows, bool with_key)
 {
     const struct column *chosen[ARRAY_COUNT(columns)];
@@ -104,7 +116,7 @@ void state_rows_print(const struct state_rows *rows, bool with_key)
         for (size_t j = 0; j < count; j++) {
             char *text = member_text(rows->rows[i].row, chosen[j]->member);
             if (count == 1)
-                printf("%s\n", text);
+                print_alone(text);
             else
                 table_cell(&table, "%s", text);
             mem_free(text);

@@ -11,13 +11,14 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <jansson.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "protocol/base/mem.h"
+#include "protocol/base/terminal.h"
 #include "storage/check.h"
+#include "tools/print_json.h"
 #include "tools/process_request.h"
 
 struct storage_settings {
@@ -55,20 +56,20 @@ static const char *const footers[] = {
 static void text_segment(struct printer *printer, const struct check_segment *segment)
 {
     if (!printer->headed)
-        (void)printf(
+        terminal_print(
             "%-32s %14s %14s %12s %12s  %s\n", "LOG", "FROM", "TO", "RECORDS", "BYTES", "FOOTER");
     printer->headed = true;
-    (void)printf("%-32s %14" PRId64 " %14" PRId64 " %12" PRIu64 " %12" PRIu64 "  %s\n",
+    terminal_print("%-32s %14" PRId64 " %14" PRId64 " %12" PRIu64 " %12" PRIu64 "  %s\n",
         printer->log, segment->base_offset, segment->end_offset - 1, segment->records,
         segment->size, footers[segment->footer]);
     if (segment->status < 0)
-        (void)printf("  DAMAGED: %s: offsets %" PRId64 " to %" PRId64 ": the file: %s\n",
+        terminal_print("  DAMAGED: %s: offsets %" PRId64 " to %" PRId64 ": the file: %s\n",
             printer->log, segment->base_offset, segment->end_offset - 1,
             strerrordesc_np(-segment->status));
     for (size_t i = 0; i < segment->damage_count; i++) {
         const struct damage *damage = &segment->damages[i];
-        (void)printf("  DAMAGED: %s: offsets %" PRId64 " to %" PRId64 " (bytes %" PRIu64
-                     " to %" PRIu64 " of the segment that begins at %" PRId64 ")\n",
+        terminal_print("  DAMAGED: %s: offsets %" PRId64 " to %" PRId64 " (bytes %" PRIu64
+                       " to %" PRIu64 " of the segment that begins at %" PRId64 ")\n",
             printer->log, damage->offset, damage->end_offset - 1, damage->position,
             damage->end_position - 1, segment->base_offset);
     }
@@ -76,15 +77,15 @@ static void text_segment(struct printer *printer, const struct check_segment *se
 
 static void text_totals(const char *dir, const struct check_totals *totals, bool damaged)
 {
-    (void)printf("%s: %s: %" PRIu64 " logs, %" PRIu64 " segments, %" PRIu64 " records, %" PRIu64
-                 " bytes; the last stop was %s\n",
+    terminal_print("%s: %s: %" PRIu64 " logs, %" PRIu64 " segments, %" PRIu64 " records, %" PRIu64
+                   " bytes; the last stop was %s\n",
         dir, damaged ? "DAMAGED" : "whole", totals->logs, totals->segments, totals->records,
         totals->bytes, totals->unclean ? "not clean" : "clean");
     if (totals->damages)
-        (void)printf("%" PRIu64 " damaged places take %" PRIu64 " offsets\n", totals->damages,
+        terminal_print("%" PRIu64 " damaged places take %" PRIu64 " offsets\n", totals->damages,
             totals->offsets_damaged);
     if (totals->refused)
-        (void)puts("`millrace serve` refuses this directory unless --accept-loss is given");
+        terminal_print("`millrace serve` refuses this directory unless --accept-loss is given\n");
 }
 
 /* ---- events -------------------------------------------------------------------------------- */
@@ -95,8 +96,8 @@ static void on_log(void *context, const struct check_log *log)
     mem_free(printer->log);
     printer->log = mem_printf("%s-%" PRId32, log->topic, log->partition);
     if (log->refused_from >= 0 && !printer->root)
-        (void)printf("  DAMAGED: %s: offsets %" PRId64 " to %" PRId64
-                     ": in the write-ahead log; reads from there on and appends are refused\n",
+        terminal_print("  DAMAGED: %s: offsets %" PRId64 " to %" PRId64
+                       ": in the write-ahead log; reads from there on and appends are refused\n",
             printer->log, log->refused_from, log->end_offset - 1);
     if (!printer->root)
         return;
@@ -137,7 +138,7 @@ static void on_message(void *context, enum log_level level, const char *line)
 {
     static const char *const levels[] = { "error", "warning", "info", "debug" };
     struct printer *printer = context;
-    (void)fprintf(stderr, "%s: %s\n", levels[level], line);
+    terminal_message("%s: %s\n", levels[level], line);
     if (printer->root)
         (void)json_array_append_new(
             printer->messages, json_pack("{s:s, s:s}", "level", levels[level], "line", line));
@@ -164,9 +165,7 @@ static void print_report(
         (json_int_t)totals->records, "bytes", (json_int_t)totals->bytes, "damages",
         (json_int_t)totals->damages, "offsets_damaged", (json_int_t)totals->offsets_damaged, "logs",
         printer->logs, "said", printer->messages);
-    (void)json_dumpf(value, stdout, JSON_COMPACT);
-    (void)putchar('\n');
-    json_decref(value);
+    print_json(value);
 }
 
 static int check_run(struct settings *common)

@@ -105,6 +105,8 @@ EXEMPT = {
     ("calls", "processors/plugin/plugin.c"): "files that dlopen must see, tried in a child that may crash",
     ("calls", "processors/isolation/sandbox.c"): "writes a file in /proc; ends a worker process",
     ("calls", "processors/isolation/worker_main.c"): "ends a worker process without destructors of its plugin",
+    ("output", "tools/table.c"): "filters each character, as it measures its width",
+    ("output", "tools/users.c"): "asks for a password on /dev/tty",
     ("calls", "processors/isolation/shared.c"): "gives shared memory its size",
     ("locale", "protocol/base/c_locale.c"): "calls them in the locale C",
     ("locale", "broker/config/json_text.c"): "jansson gets no reals",
@@ -242,6 +244,16 @@ def rule_locale(root: pathlib.Path, files: list[File]) -> Iterator[tuple[str, in
                 yield file.path, number, text
 
 
+def rule_output(root, files):
+    """output passes the filter of protocol/base/terminal.h"""
+    pattern = re.compile(r"(?<![\w.>])(v?[fd]?printf|f?puts|f?putc|putchar|fwrite|perror|json_dumpfd?)\s*\(")
+    for file in files:
+        if file.folder in ("broker", "tools") and not file.is_plugin and "/examples/" not in file.path:
+            for number, line in enumerate(file.code, 1):
+                for match in pattern.finditer(line):
+                    yield file.path, number, f"{match.group(1)}(): use protocol/base/terminal.h"
+
+
 def rule_functions(root, files):
     """no function is longer than 70 lines"""
     for file in files:
@@ -339,7 +351,7 @@ def rule_headers_told(root, files):
 
 
 RULES = [rule_arrows, rule_libraries, rule_calls, rule_locale, rule_functions, rule_columns, rule_guards,
-         rule_globals, rule_typedefs, rule_top_level, rule_readmes, rule_leftovers, rule_headers_told]
+         rule_globals, rule_typedefs, rule_top_level, rule_readmes, rule_leftovers, rule_headers_told, rule_output]
 
 
 def broken(root, rule, files, used):
@@ -376,6 +388,7 @@ PLANTED = {
     "libraries": ("protocol/a.c", "/* a */\n#include <uv.h>\n"),
     "calls": ("storage/a.c", "/* a */\nvoid f(void)\n{\n    g(malloc(1));\n}\n"),
     "locale": ("storage/a.c", "/* a */\nvoid f(void)\n{\n    g(strtod(a, 0));\n}\n"),
+    "output": ("tools/a.c", "/* a */\nvoid f(void)\n{\n    puts(name);\n}\n"),
     "functions": ("storage/a.c", "/* a */\nvoid f(void)\n{\n" + "    g();\n" * 71 + "}\n"),
     "columns": ("storage/a.c", "/* " + "a" * 100 + " */\n"),
     "guards": ("storage/a.h", "/* a */\n#ifndef B_H\n#define B_H\n#endif\n"),

@@ -15,7 +15,9 @@
 #include <unistd.h>
 
 #include "protocol/base/mem.h"
+#include "protocol/base/terminal.h"
 #include "tools/control.h"
+#include "tools/print_json.h"
 #include "tools/process_request.h"
 #include "tools/top_figures.h"
 #include "tools/top_screen.h"
@@ -64,9 +66,7 @@ static void print_figures(const struct top_settings *settings, const struct top_
     struct winsize size = { 0 };
     if (settings->process.json) {
         json_t *json = top_figures_json(figures);
-        (void)json_dumpf(json, stdout, JSON_COMPACT | JSON_REAL_PRECISION(9));
-        (void)putchar('\n');
-        json_decref(json);
+        print_json_rounded(json, 9);
         return;
     }
     if (isatty(STDOUT_FILENO))
@@ -75,7 +75,7 @@ static void print_figures(const struct top_settings *settings, const struct top_
         .order = TOP_RECORDS,
         .line_end = "\n" };
     top_screen_draw(&screen, figures, &out);
-    (void)fwrite(out.data, 1, out.len, stdout);
+    terminal_print("%.*s", (int)out.len, (const char *)out.data);
     out_done(&out);
 }
 

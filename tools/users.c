@@ -21,7 +21,9 @@
 #include "broker/authentication/scram.h"
 #include "protocol/base/base64.h"
 #include "protocol/base/mem.h"
+#include "protocol/base/terminal.h"
 #include "tools/control.h"
+#include "tools/print_json.h"
 #include "tools/process_request.h"
 #include "tools/table.h"
 
@@ -81,7 +83,7 @@ static int list_run(struct settings *common)
     if (code)
         return code;
     if (settings->json)
-        process_print(response);
+        print_json(json_incref(response));
     else
         print_users(json_object_get(response, "users"));
     json_decref(response);
@@ -212,9 +214,9 @@ static int create_run(struct settings *common)
     if (code)
         return code;
     if (settings->process.json)
-        process_print(response);
+        print_json(json_incref(response));
     else
-        (void)printf("%s: can log in with %s\n", common->arguments.items[0], settings->mechanism);
+        terminal_print("%s: can log in with %s\n", common->arguments.items[0], settings->mechanism);
     json_decref(response);
     return EXIT_DONE;
 }
@@ -231,9 +233,9 @@ static int delete_run(struct settings *common)
     if (code)
         return code;
     if (settings->json)
-        process_print(response);
+        print_json(json_incref(response));
     else
-        (void)printf("%s: deleted\n", common->arguments.items[0]);
+        terminal_print("%s: deleted\n", common->arguments.items[0]);
     json_decref(response);
     return EXIT_DONE;
 }

@@ -15,6 +15,7 @@
 #include "broker/setup/setup_files.h"
 #include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/base/terminal.h"
 
 enum {
     PASSWORD_BYTES = 16, /* two characters each */
@@ -416,22 +417,22 @@ static void print_help(const struct secure_setup *setup, const char *address)
 {
     const char *directory = setup->directory;
     char *socket = broker_config_control_socket(setup->listeners->broker->config);
-    (void)printf("\n"
-                 "%s has a new configuration. The broker listens at %s with TLS,\n"
-                 "and the user " ADMIN " has all rights. In another terminal:\n"
-                 "\n"
-                 "  export MILLRACE_PROFILE='%s/" CLIENT_PROPERTIES "'\n",
+    terminal_print("\n"
+                   "%s has a new configuration. The broker listens at %s with TLS,\n"
+                   "and the user " ADMIN " has all rights. In another terminal:\n"
+                   "\n"
+                   "  export MILLRACE_PROFILE='%s/" CLIENT_PROPERTIES "'\n",
         directory, address, directory);
     if (socket)
-        (void)printf("  export MILLRACE_SOCKET='%s'\n", socket);
-    (void)printf("  millrace topics list\n");
+        terminal_print("  export MILLRACE_SOCKET='%s'\n", socket);
+    terminal_print("  millrace topics list\n");
     if (socket) /* these commands need it */
-        (void)printf("  millrace users create ada                  # asks for a password\n"
-                     "  millrace acls add --allow-principal User:ada --producer --topic posts\n");
-    (void)printf("\n"
-                 "Kafka's tools take the first file as --command-config, and kcat -F\n"
-                 "'%s/" LIBRDKAFKA_PROPERTIES "'.\n"
-                 "\n",
+        terminal_print("  millrace users create ada                  # asks for a password\n"
+                       "  millrace acls add --allow-principal User:ada --producer --topic posts\n");
+    terminal_print("\n"
+                   "Kafka's tools take the first file as --command-config, and kcat -F\n"
+                   "'%s/" LIBRDKAFKA_PROPERTIES "'.\n"
+                   "\n",
         directory);
     (void)fflush(stdout);
     mem_free(socket);

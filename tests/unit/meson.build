@@ -42,6 +42,7 @@ unit_tests = {
   'protocol/murmur2': [protocol_dep],
   'protocol/nearest': [protocol_dep],
   'protocol/record': [protocol_dep],
+  'protocol/terminal': [protocol_dep],
   'protocol/tree': [protocol_dep],
   'protocol/url_passwords': [protocol_dep],
   'protocol/uuid': [protocol_dep],

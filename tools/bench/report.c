@@ -5,11 +5,11 @@
 #include <unistd.h>
 
 #include "protocol/base/mem.h"
+#include "protocol/base/terminal.h"
 #include "protocol/error.h"
 #include "tools/bench/bench.h"
+#include "tools/print_json.h"
 #include "tools/table.h"
-
-#define CLEAR_LINE "\r\033[K"
 
 static void read_clocks(struct bench *bench)
 {
@@ -78,14 +78,15 @@ static void show_line(const struct bench *bench, const struct figures *figures)
 {
     const struct traffic *traffic = main_traffic(bench, &figures->counters);
     const struct latency_summary *latency = bench->consumes ? &figures->end_to_end : &figures->ack;
-    (void)fprintf(stderr, CLEAR_LINE "%s%" PRId64 " s  %.0f records/s  %.1f MB/s",
+    terminal_erase_line();
+    terminal_message("%s%" PRId64 " s  %.0f records/s  %.1f MB/s",
         bench->measuring ? "" : "warm-up ", (bench->total.time - bench->start) / NS_PER_S,
         per_second(traffic->records, &figures->counters),
         per_second(traffic->bytes, &figures->counters) / 1e6);
     if (latency->count)
-        (void)fprintf(stderr, "  p99 %.2f ms", milliseconds(latency->p99_ns));
+        terminal_message("  p99 %.2f ms", milliseconds(latency->p99_ns));
     if (bench->error_count)
-        (void)fputs("  ERRORS", stderr);
+        terminal_message("  ERRORS");
 }
 
 void report_interval(struct bench *bench)
@@ -140,7 +141,7 @@ static void add_cpu(
 static void finish_table(struct table *table)
 {
     if (table->count) {
-        (void)putchar('\n');
+        terminal_print("\n");
         table_print(table, stdout);
     }
     table_done(table);
@@ -156,12 +157,12 @@ static void print_tables(const struct bench *bench, const struct figures *figure
     const struct counters *counters = &figures->counters;
     const struct traffic *traffic = main_traffic(bench, counters);
     struct table table;
-    printf("%.2f s; partitions: %zu, connections: %zu", (double)counters->time / 1e9,
+    terminal_print("%.2f s; partitions: %zu, connections: %zu", (double)counters->time / 1e9,
         bench->partition_count, bench->client_count);
     if (bench->produces)
-        printf(", records per batch: %" PRId64 ", acks: %s", bench->full.records,
+        terminal_print(", records per batch: %" PRId64 ", acks: %s", bench->full.records,
             bench->settings->acks);
-    (void)putchar('\n');
+    terminal_print("\n");
     table_init(&table, traffic_heads, ARRAY_COUNT(traffic_heads));
     if (bench->produces)
         add_traffic(&table, "produced", &counters->produced, counters);
@@ -227,7 +228,7 @@ static json_t *figures_json(const struct bench *bench, const struct figures *fig
         bench->settings->broker_pid ? cpu_json(counters->broker_cpu, traffic) : json_null());
 }
 
-static void print_json(const struct bench *bench, const struct figures *figures)
+static void print_report(const struct bench *bench, const struct figures *figures)
 {
     json_t *json = figures_json(bench, figures), *errors = json_array(), *intervals = json_array();
     for (size_t i = 0; i < bench->error_count; i++) {
@@ -243,18 +244,16 @@ static void print_json(const struct bench *bench, const struct figures *figures)
                   "connections", (json_int_t)bench->client_count, "records_per_batch",
                   (json_int_t)bench->full.records, "complete", !bench->exit_code, "errors", errors,
                   "intervals", intervals));
-    (void)json_dumpf(json, stdout, JSON_COMPACT | JSON_REAL_PRECISION(6));
-    (void)putchar('\n');
-    json_decref(json);
+    print_json_rounded(json, 6);
 }
 
 void report_print(const struct bench *bench)
 {
     struct figures figures = figures_since(bench, &bench->measure_start, &bench->measured);
     if (isatty(STDERR_FILENO))
-        (void)fputs(CLEAR_LINE, stderr);
+        terminal_erase_line();
     if (bench->settings->json)
-        print_json(bench, &figures);
+        print_report(bench, &figures);
     else
         print_tables(bench, &figures);
     (void)fflush(stdout);

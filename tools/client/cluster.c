@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "protocol/base/mem.h"
+#include "protocol/base/terminal.h"
 #include "tools/client/cluster_version.h"
 #include "tools/client/session.h"
 #include "tools/control.h"
@@ -198,14 +199,14 @@ static void print_status(const json_t *status)
 {
     int64_t seconds = json_integer_value(json_object_get(status, "up_ms")) / 1000;
 
-    printf("\nMillrace %s on this machine: process %" PRId64 ", up ",
+    terminal_print("\nMillrace %s on this machine: process %" PRId64 ", up ",
         json_string_value(json_object_get(status, "version")),
         (int64_t)json_integer_value(json_object_get(status, "pid")));
     if (seconds >= 86400)
-        printf("%" PRId64 " d ", seconds / 86400);
+        terminal_print("%" PRId64 " d ", seconds / 86400);
     if (seconds >= 3600)
-        printf("%" PRId64 " h ", seconds / 3600 % 24);
-    printf("%" PRId64 " min, connections: %" PRId64 "\nData: %s\n", seconds / 60 % 60,
+        terminal_print("%" PRId64 " h ", seconds / 3600 % 24);
+    terminal_print("%" PRId64 " min, connections: %" PRId64 "\nData: %s\n", seconds / 60 % 60,
         (int64_t)json_integer_value(json_object_get(status, "connections")),
         json_string_value(json_object_get(status, "data")));
 }
@@ -214,19 +215,19 @@ static void print_as_text(const struct cluster_state *state)
 {
     const char *release = cluster_release(state->level);
 
-    printf("Cluster %s", state->id ? state->id : "without an id");
+    terminal_print("Cluster %s", state->id ? state->id : "without an id");
     if (release)
-        printf(", Kafka %s", release);
+        terminal_print(", Kafka %s", release);
     if (state->level > 0)
-        printf(" (metadata.version %d)", state->level);
-    printf("\n%d topic%s, %d partition%s", state->metadata->topic_cnt,
+        terminal_print(" (metadata.version %d)", state->level);
+    terminal_print("\n%d topic%s, %d partition%s", state->metadata->topic_cnt,
         state->metadata->topic_cnt == 1 ? "" : "s", state->partitions,
         state->partitions == 1 ? "" : "s");
     if (state->leaderless)
-        printf(", %d without a leader", state->leaderless);
+        terminal_print(", %d without a leader", state->leaderless);
     if (state->incomplete)
-        printf(", %d with replicas that are not in sync", state->incomplete);
-    printf("\n\n");
+        terminal_print(", %d with replicas that are not in sync", state->incomplete);
+    terminal_print("\n\n");
     print_brokers(state);
     if (state->status)
         print_status(state->status);

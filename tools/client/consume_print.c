@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "protocol/base/mem.h"
+#include "protocol/base/terminal.h"
 #include "tools/client/consume.h"
 
 enum { OUTPUT_SIZE = 64 * 1024 }; /* the output is printed when it has this many bytes */
@@ -12,8 +13,8 @@ void consume_flush(struct consume *consume)
 {
     if (consume->out.len == 0)
         return;
-    bool failed = fwrite(consume->out.data, 1, consume->out.len, stdout) != consume->out.len ||
-                  fflush(stdout) != 0;
+    bool failed =
+        !terminal_data(bytes_of(consume->out.data, consume->out.len)) || fflush(stdout) != 0;
     consume->out.len = 0;
     if (!failed)
         return;
@@ -52,7 +53,8 @@ void consume_print_counts(const struct consume *consume)
             print_json(json_pack("{s:s, s:I, s:I}", "topic", topic->name, "records",
                 (json_int_t)topic->records, "bytes", (json_int_t)topic->size));
         else
-            printf("%s%s%" PRIu64 " %" PRIu64 "\n", consume->topic_count > 1 ? topic->name : "",
-                consume->topic_count > 1 ? " " : "", topic->records, topic->size);
+            terminal_print("%s%s%" PRIu64 " %" PRIu64 "\n",
+                consume->topic_count > 1 ? topic->name : "", consume->topic_count > 1 ? " " : "",
+                topic->records, topic->size);
     }
 }

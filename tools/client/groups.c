@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "protocol/base/mem.h"
+#include "protocol/base/terminal.h"
 #include "tools/client/group_info.h"
 #include "tools/client/metadata.h"
 #include "tools/client/session.h"
@@ -292,14 +293,17 @@ static void print_group(const struct group *group)
         return;
     }
     if (group->info.members_hidden)
-        printf("Group %s: %s, members of the consumer protocol are not shown", group->id, state);
+        terminal_print(
+            "Group %s: %s, members of the consumer protocol are not shown", group->id, state);
     else
-        printf("Group %s: %s, %zu member%s", group->id, state, members, members == 1 ? "" : "s");
+        terminal_print(
+            "Group %s: %s, %zu member%s", group->id, state, members, members == 1 ? "" : "s");
     if (assignor && *assignor)
-        printf(", assignor %s", assignor);
+        terminal_print(", assignor %s", assignor);
     if (node)
-        printf(", coordinator %s:%d", rd_kafka_Node_host(node), (int)rd_kafka_Node_port(node));
-    printf("\n");
+        terminal_print(
+            ", coordinator %s:%d", rd_kafka_Node_host(node), (int)rd_kafka_Node_port(node));
+    terminal_print("\n");
     print_rows(group);
 }
 

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "protocol/base/mem.h"
+#include "protocol/base/terminal.h"
 #include "tools/client/groups.h"
 #include "tools/client/session.h"
 
@@ -40,7 +41,7 @@ static int report_results(struct session *session, rd_kafka_event_t *event)
         int code = error ? delete_failed(session, group, error) : EXIT_DONE;
         worst = worst > code ? worst : code;
         if (!error && !session->common->json)
-            printf("%s: deleted\n", group);
+            terminal_print("%s: deleted\n", group);
         (void)json_array_append_new(list, json_pack("{s:s, s:s}", "group", group, "result",
                                               error ? rd_kafka_error_name(error) : "deleted"));
     }

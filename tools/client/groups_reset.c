@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "protocol/base/terminal.h"
 #include "tools/client/group_info.h"
 #include "tools/client/groups.h"
 #include "tools/client/targets.h"
@@ -195,7 +196,7 @@ static void print_as_table(const struct reset *reset)
     table_print(&table, stdout);
     table_done(&table);
     if (reset->settings->dry_run)
-        printf("Nothing was changed (--dry-run).\n");
+        terminal_print("Nothing was changed (--dry-run).\n");
 }
 
 static int groups_reset_run(struct settings *base)

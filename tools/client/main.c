@@ -4,9 +4,9 @@
  * `millrace` executes it for `topics`, `produce`, `consume`, `groups`, `cluster`, `console`,
  * `mirror`, `sql` and `process run -b`.
  */
-#include <stdio.h>
 #include <string.h>
 
+#include "protocol/base/terminal.h"
 #include "tools/client/cluster.h"
 #include "tools/client/consume.h"
 #include "tools/client/groups.h"
@@ -55,7 +55,7 @@ int main(int argc, char **argv)
     };
 
     if (argc == 2 && strcmp(argv[1], "--version") == 0) {
-        printf("millrace-client %s\n", MILLRACE_VERSION);
+        terminal_print("millrace-client %s\n", MILLRACE_VERSION);
         return 0;
     }
     return command_main(&root, "millrace", argc, argv);

@@ -24,6 +24,7 @@
 #include <unistd.h>
 
 #include "protocol/base/mem.h"
+#include "protocol/base/terminal.h"
 #include "tools/client/input.h"
 #include "tools/client/interrupt.h"
 #include "tools/client/line.h"
@@ -112,8 +113,8 @@ static void show_progress(struct produce *produce)
     produce->progress_ms = now;
     produce->progress_shown = true;
     double seconds = (double)(now - produce->began_ms) / 1000;
-    (void)fprintf(stderr,
-        "\r\033[K%" PRIu64 " records, %.1f MB, %.0f records/s, %" PRIu64 " failed",
+    terminal_erase_line();
+    terminal_message("%" PRIu64 " records, %.1f MB, %.0f records/s, %" PRIu64 " failed",
         sender->delivered, (double)sender->delivered_size / 1e6,
         seconds > 0 ? (double)sender->delivered / seconds : 0.0, sender->failed);
 }
@@ -326,7 +327,7 @@ static void print_summary(const struct produce *produce, uint64_t unknown, const
     const struct sender *sender = &produce->sender;
 
     if (produce->progress_shown)
-        (void)fprintf(stderr, "\r\033[K");
+        terminal_erase_line();
     print_notes(produce);
     for (size_t i = 0; i < SENDER_REASONS_MAX && sender->reasons[i].count; i++)
         command_error(&settings->common.settings, "%" PRIu64 " not delivered: %s (%s)",
@@ -338,8 +339,8 @@ static void print_summary(const struct produce *produce, uint64_t unknown, const
     if (settings->common.json)
         print_summary_json(produce, unknown);
     else if (!settings->quiet)
-        (void)fprintf(stderr,
-            "%" PRIu64 " records (%" PRIu64 " bytes) delivered to %s, %" PRIu64 " failed\n",
+        terminal_message("%" PRIu64 " records (%" PRIu64 " bytes) delivered to %s, %" PRIu64
+                         " failed\n",
             sender->delivered, sender->delivered_size, rd_kafka_topic_name(sender->topic),
             sender->failed);
 }

@@ -10,6 +10,7 @@
 #include "processors/plugin/module.h"
 #include "processors/plugin/plugin.h"
 #include "protocol/base/mem.h"
+#include "protocol/base/terminal.h"
 #include "tools/cluster/service.h"
 
 enum { ERROR_TEXT_SIZE = 1024, ID_SIZE = 64 };
@@ -90,7 +91,7 @@ static void keep_record(void *context, const struct driver_output *output)
 static void print_line(void *context, const char *processor, int level, const char *text)
 {
     if (level <= MR_LOG_WARNING)
-        (void)fprintf(stderr, "%s: %s\n", processor, text);
+        terminal_message("%s: %s\n", processor, text);
 }
 
 static void add_topic(void *context, const char *topic, bool input)
@@ -221,11 +222,11 @@ static void print_result(const struct run *run)
             json_pack("{s:s, s:I, s:I, s:I}", "name", name, "records", (json_int_t)run->records,
                 "emitted", (json_int_t)run->emitted, "dead", (json_int_t)run->dead));
     else
-        printf("%s: %" PRIu64 " records processed, %" PRIu64 " written\n", name, run->records,
-            run->emitted);
+        terminal_print("%s: %" PRIu64 " records processed, %" PRIu64 " written\n", name,
+            run->records, run->emitted);
     for (size_t i = 0; run->plugin.module->processors[i] && !run->settings->common.json; i++) {
         if (run->dead_topics[i])
-            printf("bad records are in %s\n", run->dead_topics[i]);
+            terminal_print("bad records are in %s\n", run->dead_topics[i]);
     }
 }
 

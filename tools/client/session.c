@@ -19,6 +19,7 @@
 #include <unistd.h>
 
 #include "protocol/base/mem.h"
+#include "protocol/base/terminal.h"
 
 enum {
     /* after this time without an answer, print that the command waits */
@@ -80,7 +81,7 @@ static void error_happened(rd_kafka_t *rk, int error, const char *reason, void *
     if (error == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN && session->connection_error[0])
         return;
     if (error == RD_KAFKA_RESP_ERR__FATAL && !session->no_fatal_message)
-        (void)fprintf(stderr, "millrace %s: %s\n", session->common->settings.path, reason);
+        terminal_message("millrace %s: %s\n", session->common->settings.path, reason);
     session->authentication_failed = error == RD_KAFKA_RESP_ERR__AUTHENTICATION;
     (void)snprintf(session->connection_error, sizeof(session->connection_error), "%s", reason);
     /* Cut off a detail such as "(after 0ms in state CONNECT)". */
@@ -93,7 +94,7 @@ static void error_happened(rd_kafka_t *rk, int error, const char *reason, void *
  * use the session. */
 static void log_everything(const rd_kafka_t *rk, int level, const char *facility, const char *text)
 {
-    (void)fprintf(stderr, "%s: %s\n", facility, text);
+    terminal_message("%s: %s\n", facility, text);
 }
 
 static void log_severe(const rd_kafka_t *rk, int level, const char *facility, const char *text)
@@ -271,7 +272,7 @@ int session_timeout_ms(const struct session *session)
 void session_alive(struct session *session)
 {
     if (session->waiting_printed)
-        (void)fprintf(stderr, "%s answers again\n", session->bootstrap);
+        terminal_message("%s answers again\n", session->bootstrap);
     session->waiting_printed = false;
     session->lost_ms = 0;
 }
@@ -291,7 +292,7 @@ void session_waiting(struct session *session)
         return;
     }
     if (!session->waiting_printed)
-        (void)fprintf(stderr, "waiting for %s%s%s\n", session->bootstrap,
+        terminal_message("waiting for %s%s%s\n", session->bootstrap,
             session->connection_error[0] ? ": " : "", session->connection_error);
     session->waiting_printed = true;
 }
@@ -386,7 +387,7 @@ static int wait_for_metadata(
     if (is_connection_error(error) && !isatty(STDERR_FILENO) && session_now_ms() < end) {
         error = ask_metadata(session, topic, (int)(end - session_now_ms()), ret);
     } else if (is_connection_error(error) && session_now_ms() < end) {
-        (void)fprintf(stderr, "waiting for %s%s%s\n", session->bootstrap,
+        terminal_message("waiting for %s%s%s\n", session->bootstrap,
             session->connection_error[0] ? ": " : "", session->connection_error);
         error = ask_metadata(session, topic, (int)(end - session_now_ms()), ret);
     }
@@ -524,11 +525,4 @@ rd_kafka_resp_err_t session_find_time(struct session *session, const char *topic
     *ret = found->offset < 0 ? end : found->offset;
     rd_kafka_topic_partition_list_destroy(list);
     return error;
-}
-
-void print_json(json_t *value)
-{
-    (void)json_dumpf(value, stdout, JSON_COMPACT);
-    (void)putchar('\n');
-    json_decref(value);
 }

@@ -12,6 +12,7 @@
 
 #include "tools/client/client_file.h"
 #include "tools/command.h"
+#include "tools/print_json.h"
 
 /* The options of all client commands; the first member of their settings. */
 struct common {
@@ -119,8 +120,5 @@ int session_range(struct session *session, const char *topic, int32_t partition,
  * is `end`, the end of the partition. Prints no error. */
 rd_kafka_resp_err_t session_find_time(struct session *session, const char *topic, int32_t partition,
     int64_t time_ms, int64_t end, int64_t *ret) MUST_CHECK;
-
-/* Print `value` on stdout as one line, and release it. */
-void print_json(json_t *value);
 
 #endif

@@ -10,6 +10,7 @@
 #include "processors/sql/language/token.h"
 #include "protocol/base/encoding.h"
 #include "protocol/base/mem.h"
+#include "protocol/base/terminal.h"
 
 enum { SCRIPT_SIZE_MAX = 64 << 20, READ_SIZE = 64 << 10 };
 
@@ -54,7 +55,7 @@ void sql_complain(const struct sql_backend *backend, const char *format, ...)
     (void)vsnprintf(text, sizeof(text), format, args);
     va_end(args);
     (void)fflush(stdout);
-    (void)fprintf(stderr, "%s\n", text);
+    terminal_message("%s\n", text);
 }
 
 void sql_complain_error(
@@ -83,7 +84,7 @@ static int execute_one(struct sql_backend *backend, struct bytes text, bool shel
     int64_t started = session_now_ms();
     int code = backend->execute(backend, text, &printer, ret_end);
     if (shell && !code && printer.column_count)
-        printf("(%llu row%s, %.3f s)\n", (unsigned long long)printer.rows,
+        terminal_print("(%llu row%s, %.3f s)\n", (unsigned long long)printer.rows,
             printer.rows == 1 ? "" : "s", (double)(session_now_ms() - started) / 1000);
     sql_print_done(&printer);
     return code;

@@ -3,6 +3,7 @@
 
 #include "processors/sql/formats/json.h"
 #include "protocol/base/mem.h"
+#include "protocol/base/terminal.h"
 #include "tools/client/sql.h"
 #include "tools/table.h"
 
@@ -87,7 +88,7 @@ static void print_csv(struct sql_printer *printer, struct bytes row)
         mem_free(text);
     }
     out_text(&line, "\r\n");
-    (void)fwrite(line.data, 1, line.len, stdout);
+    (void)terminal_data(bytes_of(line.data, line.len));
     out_done(&line);
 }
 
@@ -107,8 +108,8 @@ static void print_json_row(const struct sql_printer *printer, struct bytes row)
         out_text(&line, ":");
         out_bytes(&line, value.data, value.len);
     }
-    out_text(&line, "}\n");
-    (void)fwrite(line.data, 1, line.len, stdout);
+    out_text(&line, "}");
+    terminal_json(bytes_of(line.data, line.len));
     out_done(&line);
 }
 
@@ -187,7 +188,7 @@ void sql_print_rows(struct sql_printer *printer, struct bytes rows)
 void sql_print_message(const struct sql_printer *printer, const char *message)
 {
     if (printer->output == OUTPUT_TABLE)
-        (void)puts(message);
+        terminal_print("%s\n", message);
 }
 
 void sql_print_done(struct sql_printer *printer)

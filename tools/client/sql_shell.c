@@ -14,6 +14,7 @@
 #include "processors/sql/language/eval.h"
 #include "processors/sql/language/token.h"
 #include "protocol/base/mem.h"
+#include "protocol/base/terminal.h"
 #include "tools/client/sql.h"
 
 enum { HISTORY_LINES = 1000 };
@@ -81,7 +82,10 @@ static void add_names(struct sql_backend *backend, const char *statement)
     size_t end, earlier = shell.names.count;
     if (backend->execute(backend, bytes_text(statement), &printer, &end) == 0) {
         for (size_t i = 0; i < printer.cell_count; i += printer.column_count) {
-            const char *name = printer.cells[i] ? printer.cells[i] : "";
+            char *name = printer.cells[i];
+            if (!name)
+                continue;
+            name[terminal_filter(name, strlen(name), false)] = '\0'; /* libedit prints it */
             size_t j = 0;
             while (j < earlier && strcmp(shell.names.items[j], name) != 0)
                 j++;
@@ -154,7 +158,7 @@ static bool is_command(const char *line)
     bool helps =
         strcmp(line, "\\?") == 0 || strcmp(line, "\\h") == 0 || strcasecmp(line, "help") == 0;
     if (helps)
-        (void)fputs(help, stdout);
+        terminal_print("%s", help);
     return shell.ended || helps;
 }
 
@@ -185,7 +189,7 @@ static void take_line(char *line)
 {
     rl_callback_handler_remove();
     if (!line) {
-        (void)putchar('\n');
+        terminal_print("\n");
         shell.ended = true;
         return;
     }
@@ -209,14 +213,14 @@ int sql_shell_run(struct sql_backend *backend)
     open_history();
     add_all_names(backend);
     sql_each_function(add_function, NULL);
-    (void)puts("Statements end with a semicolon; \\? helps, \\q ends.");
+    terminal_print("Statements end with a semicolon; \\? helps, \\q ends.\n");
     set_prompt();
     while (!shell.ended) {
         bool key = interrupt_wait(backend->interrupt, STDIN_FILENO, -1);
         if (backend->interrupt->happened) {
             backend->interrupt->happened = false;
             shell.text.len = 0;
-            (void)puts("^C");
+            terminal_print("^C\n");
             rl_callback_handler_remove();
             set_prompt();
         } else if (key) {

@@ -13,6 +13,7 @@
 
 #include "protocol/base/bytes.h"
 #include "protocol/base/mem.h"
+#include "protocol/base/terminal.h"
 #include "tools/client/metadata.h"
 #include "tools/client/session.h"
 #include "tools/table.h"
@@ -121,7 +122,7 @@ static int report_results(struct session *session, const struct outcome *outcome
             int failed = session_failed(session, what, error, text && *text ? text : NULL);
             code = code > failed ? code : failed;
         } else if (!session->common->json) {
-            printf("%s: %s\n", name, harmless ? outcome->harmless_text : outcome->done);
+            terminal_print("%s: %s\n", name, harmless ? outcome->harmless_text : outcome->done);
         }
         (void)json_array_append_new(
             list, json_pack("{s:s, s:s}", "name", name, "result", harmless ? "unchanged" : result));

@@ -6,11 +6,11 @@
  * until the cluster reports the result: otherwise a second call could read old settings from
  * another broker and remove the new ones.
  */
-#include <stdio.h>
 #include <string.h>
 #include <time.h>
 
 #include "protocol/base/mem.h"
+#include "protocol/base/terminal.h"
 #include "tools/client/topic_configs.h"
 #include "tools/client/topics.h"
 
@@ -266,14 +266,15 @@ static void print_changes(const struct alter *alter)
         (void)json_array_append_new(list,
             json_pack("{s:s, s:O, s:O}", "name", key, "old", old ? old : json_null(), "new", new));
         if (!alter->settings->common.json)
-            printf("%s: %s=%s%s (was %s)\n", alter->topic, key, value_text(alter->after, key),
-                json_is_null(value) ? ", the default" : "", value_text(alter->before, key));
+            terminal_print("%s: %s=%s%s (was %s)\n", alter->topic, key,
+                value_text(alter->after, key), json_is_null(value) ? ", the default" : "",
+                value_text(alter->before, key));
     }
     if (alter->settings->common.json)
         print_json(json_pack("{s:s, s:{s:i, s:i}, s:O}", "name", alter->topic, "partitions", "old",
             alter->partitions_before, "new", alter->partitions, "configs", list));
     else if (alter->settings->partitions)
-        printf("%s: %d partitions (was %d)\n", alter->topic, alter->partitions,
+        terminal_print("%s: %d partitions (was %d)\n", alter->topic, alter->partitions,
             alter->partitions_before);
     json_decref(list);
 }

@@ -5,6 +5,7 @@
 
 #include "protocol/base/bytes.h"
 #include "protocol/base/mem.h"
+#include "protocol/base/terminal.h"
 #include "tools/client/metadata.h"
 #include "tools/client/topic_configs.h"
 #include "tools/client/topics.h"
@@ -104,10 +105,10 @@ static void print_description(const struct description *description)
     const char *key;
     json_t *value;
 
-    printf("Topic %s: %d partition%s\n", topic->topic, topic->partition_cnt,
+    terminal_print("Topic %s: %d partition%s\n", topic->topic, topic->partition_cnt,
         topic->partition_cnt == 1 ? "" : "s");
-    json_object_foreach(description->configs, key, value)
-        printf("  %s=%s\n", key, json_is_string(value) ? json_string_value(value) : "(hidden)");
+    json_object_foreach(description->configs, key, value) terminal_print(
+        "  %s=%s\n", key, json_is_string(value) ? json_string_value(value) : "(hidden)");
     print_partitions(description);
 }
 
@@ -125,7 +126,7 @@ static int topics_describe_run(struct settings *base)
         if (!code && common->json) {
             (void)json_array_append_new(list, description_as_json(&description));
         } else if (!code) {
-            printf("%s", i ? "\n" : "");
+            terminal_print("%s", i ? "\n" : "");
             print_description(&description);
         }
         description_done(&description);

@@ -2,6 +2,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "protocol/base/terminal.h"
 #include "tools/client/targets.h"
 #include "tools/client/topics.h"
 #include "tools/table.h"
@@ -108,7 +109,7 @@ static void print_as_table(const struct targets *targets, bool dry_run)
     table_print(&table, stdout);
     table_done(&table);
     if (dry_run)
-        printf("Nothing was deleted (--dry-run).\n");
+        terminal_print("Nothing was deleted (--dry-run).\n");
 }
 
 static int topics_trim_run(struct settings *base)

@@ -13,7 +13,7 @@
 #include "processors/plugin/targets.h"
 #include "processors/saved_task.h"
 #include "protocol/base/mem.h"
-#include "protocol/base/url_passwords.h"
+#include "protocol/base/terminal.h"
 
 int64_t job_now_ns(void)
 {
@@ -34,8 +34,8 @@ void job_log(enum log_level level, const char *format, ...)
     va_start(args, format);
     (void)vsnprintf(text, sizeof(text), format, args);
     va_end(args);
-    url_passwords_hide(text);
-    (void)fwrite(line, 1, log_line_format(line, sizeof(line), job_wall_ms(), level, text), stderr);
+    (void)log_line_format(line, sizeof(line), job_wall_ms(), level, text);
+    terminal_message("%s", line);
 }
 
 PRINTF_LIKE(2, 3)

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "protocol/base/mem.h"
+#include "protocol/base/terminal.h"
 #include "protocol/base/thread.h"
 #include "tools/client/interrupt.h"
 #include "tools/console/api.h"
@@ -129,7 +130,8 @@ static void print_start(const struct server *server)
     if (common->json)
         print_json(json_pack("{s:s, s:b}", "url", url, "writable", server->console.writable));
     else
-        printf("%s shows the cluster of %s%s\n", url, server->console.cluster.session.bootstrap,
+        terminal_print("%s shows the cluster of %s%s\n", url,
+            server->console.cluster.session.bootstrap,
             server->console.writable ? "" : ", without writing");
     (void)fflush(stdout);
     mem_free(url);

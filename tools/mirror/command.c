@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "protocol/base/mem.h"
+#include "protocol/base/terminal.h"
 #include "tools/mirror/mirror.h"
 
 enum {
@@ -77,9 +78,9 @@ void mirror_report(const struct mirror *mirror, json_t *json, const char *format
         print_json(json);
     } else {
         va_start(args, format);
-        (void)vprintf(format, args);
+        terminal_vprint(format, args);
         va_end(args);
-        (void)putchar('\n');
+        terminal_print("\n");
         json_decref(json);
     }
     (void)fflush(stdout);

@@ -28,7 +28,7 @@ TEST(log_line, replaces_control_characters)
     (void)log_line_format(line, sizeof(line), 0, LOG_ERROR, "a\nb\x1b[31m\x7f");
     cr_assert_str_eq(line, "1970-01-01T00:00:00.000Z ERROR a?b?[31m?\n");
     (void)log_line_format(line, sizeof(line), 0, LOG_ERROR, "a\xc2\x85 \xc2\x9b[c\xc3\xa9");
-    cr_assert_str_eq(line, "1970-01-01T00:00:00.000Z ERROR a?? ??[c\xc3\xa9\n");
+    cr_assert_str_eq(line, "1970-01-01T00:00:00.000Z ERROR a? ?[c\xc3\xa9\n");
 }
 
 TEST(log_line, cuts_long_lines)

@@ -18,6 +18,7 @@ client_tests = {
   'cli_bench': 300,
   'cli_client': 300,
   'cli_records': 300,
+  'cli_text': 300,
   'clients': 600,
   'cluster_fetch': 600,
   'cluster_produce': 600,

@@ -1,0 +1,25 @@
+/* print_json.c - see print_json.h. */
+#include "tools/print_json.h"
+
+#include "protocol/base/terminal.h"
+
+static int append(const char *text, size_t len, void *out)
+{
+    out_bytes(out, text, len);
+    return 0;
+}
+
+void print_json_rounded(json_t *value, int digits)
+{
+    struct out text = { 0 };
+
+    (void)json_dump_callback(value, append, &text, JSON_COMPACT | JSON_REAL_PRECISION(digits));
+    terminal_json(bytes_or_empty(bytes_of(text.data, text.len)));
+    out_done(&text);
+    json_decref(value);
+}
+
+void print_json(json_t *value)
+{
+    print_json_rounded(value, 0); /* the default of jansson: 17 */
+}
