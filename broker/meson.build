@@ -116,6 +116,7 @@ broker_sources = files(
   'security/keystore.c',
   'security/keystore_jks.c',
   'security/keystore_pem.c',
+  'security/keystore_pkcs12.c',
   'security/principal_rules.c',
   'security/principal_subject.c',
   'security/tls_context.c',

@@ -27,6 +27,10 @@ enum { KEYSTORE_BYTES_MAX = 4 * 1024 * 1024 }; /* of a file; one with all public
 
 /* The content of a keystore or a truststore. A zeroed struct is valid and empty. */
 struct keystore {
+    /* Set this before reading to get no key, and only the certificates that Java trusts: all of
+     * PEM; of JKS and PKCS12 the trusted entries and the certificate of each key, but not the
+     * issuers in its chain. */
+    bool is_truststore;
     EVP_PKEY *key; /* the first private key; NULL: none */
     /* All certificates. If there is a key, the first one belongs to it, and each of the next ones
      * has issued the one before it, as far as the issuers are in the store. */
@@ -35,8 +39,8 @@ struct keystore {
 void keystore_done(struct keystore *store);
 
 struct keystore_passwords {
-    const char *store; /* NULL: none */
-    const char *key;   /* NULL: the same as `store` */
+    const char *store; /* NULL or "": none */
+    const char *key;   /* NULL or "": the same as `store` */
 };
 
 /* Add the keys and certificates in `data` to the store. Returns 0, or -EINVAL and appends the
@@ -57,6 +61,9 @@ void keystore_add_certificate(struct keystore *store, X509 *certificate);
 void keystore_add_key(struct keystore *store, EVP_PKEY *key);
 /* Read a JKS file (keystore_jks.c). */
 int keystore_read_jks(struct keystore *store, struct bytes data,
+    const struct keystore_passwords *passwords, struct out *why) MUST_CHECK;
+/* Read a PKCS12 file (keystore_pkcs12.c). */
+int keystore_read_pkcs12(struct keystore *store, struct bytes data,
     const struct keystore_passwords *passwords, struct out *why) MUST_CHECK;
 /* Read PEM blocks (keystore_pem.c). */
 int keystore_read_pem(struct keystore *store, struct bytes data,

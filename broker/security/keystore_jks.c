@@ -156,15 +156,18 @@ static int jks_read_entry(struct keystore *store, struct cursor *cursor, uint32_
     if (tag == JKS_KEY) {
         struct bytes key = cursor_bytes(cursor, jks_u32(cursor));
         certificates = jks_u32(cursor);
-        if (!cursor->bad && !store->key)
+        if (!cursor->bad && !store->key && !store->is_truststore)
             status = jks_read_key(store, key, password, why);
     }
     if (!status && (cursor->bad || (tag != JKS_KEY && tag != JKS_CERTIFICATE))) {
         out_text(why, "the JKS file is damaged");
         return -EINVAL;
     }
-    for (uint32_t i = 0; !status && i < certificates; i++)
+    for (uint32_t i = 0; !status && i < certificates; i++) {
         status = jks_read_certificate(store, cursor, version, why);
+        if (!status && i > 0 && store->is_truststore) /* an issuer in the chain of a key */
+            X509_free(sk_X509_pop(store->certificates));
+    }
     return status;
 }
 

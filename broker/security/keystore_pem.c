@@ -94,13 +94,14 @@ static int pem_add_block(
     struct keystore *store, const char *name, const char *header, struct bytes der, char *password)
 {
     const uint8_t *at = der.data;
-    if (strcmp(name, PEM_STRING_X509) == 0 || strcmp(name, PEM_STRING_X509_TRUSTED) == 0) {
+    if (strcmp(name, PEM_STRING_X509) == 0 || strcmp(name, PEM_STRING_X509_OLD) == 0 ||
+        strcmp(name, PEM_STRING_X509_TRUSTED) == 0) {
         X509 *certificate = d2i_X509_AUX(NULL, &at, (long)der.len);
         if (certificate)
             keystore_add_certificate(store, certificate);
         return certificate ? 0 : -EINVAL;
     }
-    if (!strstr(name, "PRIVATE KEY"))
+    if (store->is_truststore || !strstr(name, "PRIVATE KEY"))
         return 0;
     EVP_PKEY *key = pem_read_key(name, header, der, password);
     if (key)
@@ -144,7 +145,8 @@ int keystore_read_pem(struct keystore *store, struct bytes data,
     int status = from ? pem_read_blocks(store, from, password.to, why) : 0;
     (void)BIO_free(from);
     if (!status && !store->key && !store->certificates) {
-        out_text(why, "neither PEM nor PKCS12 nor JKS with a key or a certificate");
+        out_printf(why, "neither PEM nor PKCS12 nor JKS with %sa certificate",
+            store->is_truststore ? "" : "a key or ");
         status = -EINVAL;
     }
     if (lines.data)

@@ -128,7 +128,7 @@ static int load_truststore(
     struct tls_context *context, const struct tls_settings *settings, struct out *why)
 {
     const struct keystore_passwords passwords = { settings->truststore_password, NULL };
-    struct keystore store = { 0 };
+    struct keystore store = { .is_truststore = true };
     struct out reason = { 0 };
     int status = -EINVAL;
     if (is_set(settings->truststore_location)) {

@@ -64,7 +64,7 @@ static bool read_store(struct bench *bench, const char *const *keys, struct keys
 
 static bool load_authorities(struct bench *bench, SSL_CTX *context)
 {
-    struct keystore store = { 0 };
+    struct keystore store = { .is_truststore = true };
     if (!has_any(bench, trust_keys))
         (void)SSL_CTX_set_default_verify_paths(context); /* a failure shows in the handshake */
     bool good = read_store(bench, trust_keys, &store);

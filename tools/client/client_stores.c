@@ -5,7 +5,9 @@
 #include <fcntl.h>
 #include <openssl/crypto.h>
 #include <openssl/pem.h>
+#include <openssl/x509v3.h>
 #include <stdio.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #include "broker/security/keystore.h"
@@ -73,23 +75,52 @@ static void add_pem(const struct place *place, const char *key, BIO *text)
     (void)BIO_free(text);
 }
 
+static bool write_certificates(BIO *to, const struct keystore *from)
+{
+    bool written = true;
+
+    for (int i = 0; written && i < sk_X509_num(from->certificates); i++)
+        written = PEM_write_bio_X509(to, sk_X509_value(from->certificates, i));
+    return written;
+}
+
 static int add_certificates(const struct place *place, const char *key, const struct keystore *from)
 {
     BIO *text = BIO_new(BIO_s_mem());
 
-    CHECK(text);
-    for (int i = 0; i < sk_X509_num(from->certificates); i++)
-        CHECK(PEM_write_bio_X509(text, sk_X509_value(from->certificates, i)));
+    CHECK(text && write_certificates(text, from));
     add_pem(place, key, text);
     return 0;
+}
+
+/* Add a certificate and its issuers as a file in memory, which stays open. Of ssl.certificate.pem,
+ * librdkafka 2.0 sends only the first certificate. */
+static int add_chain(const struct place *place, const struct keystore *from)
+{
+    int fd = memfd_create("certificates", MFD_CLOEXEC);
+    BIO *file = fd < 0 ? NULL : BIO_new_fd(fd, BIO_NOCLOSE);
+    const char *problem = file && write_certificates(file, from) ? NULL : strerror(errno);
+    char *path = mem_printf("/proc/self/fd/%d", fd);
+    int status = problem ? fail(place, "", problem, INT32_MAX)
+                         : add(place, "ssl.certificate.location", path);
+
+    if (status && fd >= 0)
+        (void)close(fd);
+    mem_free(path);
+    (void)BIO_free(file);
+    return status;
 }
 
 static int add_key(const struct place *place, const struct keystore *from)
 {
     BIO *text = BIO_new(BIO_s_secmem());
+    X509 *issuer = sk_X509_value(from->certificates, 1);
 
     CHECK(text && PEM_write_bio_PrivateKey(text, from->key, NULL, NULL, 0, NULL, NULL));
     add_pem(place, "ssl.key.pem", text);
+    if (issuer &&
+        !(X509_get_extension_flags(issuer) & EXFLAG_SS)) /* no root: brokers may lack it */
+        return add_chain(place, from);
     return add_certificates(place, "ssl.certificate.pem", from);
 }
 
@@ -115,7 +146,7 @@ static int read_store(
 
 static int translate_truststore(struct place *place)
 {
-    struct keystore store = { 0 };
+    struct keystore store = { .is_truststore = true };
     enum keystore_format format = KEYSTORE_PEM;
     const struct client_property *text = find(place->keys, "ssl.truststore.certificates");
 
@@ -127,6 +158,8 @@ static int translate_truststore(struct place *place)
     if (!text && format == KEYSTORE_PEM)
         return add(place, "ssl.ca.location", place->key->value);
     int status = read_store(place, "ssl.truststore.password", text != NULL, &store);
+    if (!status && !store.certificates) /* librdkafka would trust the system's authorities */
+        status = fail(place, place->key->value, "there is no certificate to trust", INT32_MAX);
     if (!status)
         status = add_certificates(place, "ssl.ca.pem", &store);
     keystore_done(&store);
@@ -152,7 +185,7 @@ static int translate_key_texts(struct place *place)
     return status;
 }
 
-static int translate_jks_key(const struct place *place)
+static int translate_key_file(const struct place *place)
 {
     struct keystore store = { 0 };
     struct out why = { 0 };
@@ -181,10 +214,8 @@ static int translate_keystore(struct place *place)
         return 0;
     if (read_format(place, &format))
         return -EINVAL;
-    if (format == KEYSTORE_PKCS12)
-        return add(place, "ssl.keystore.location", place->key->value);
     if (format != KEYSTORE_PEM)
-        return translate_jks_key(place);
+        return translate_key_file(place);
     (void)add(place, "ssl.certificate.location", place->key->value);
     return add(place, "ssl.key.location", place->key->value);
 }

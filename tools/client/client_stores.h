@@ -1,6 +1,6 @@
 /*
  * client_stores.h - translates the truststore and the keystore of a Java client to properties of
- * librdkafka, which reads PEM and, for keys, PKCS #12.
+ * librdkafka with PEM. librdkafka reads no JKS, and not all PKCS #12 files that Java reads.
  *
  * The format of a file is found from its content, because ssl.keystore.type is often missing or
  * wrong: Java opens PKCS #12 files as JKS, too.

@@ -160,8 +160,8 @@ TEST(client_properties, finds_the_format_of_stores)
     expect_stores(&stores, "ssl.truststore.location=@/own.pem", "ssl.ca.location=@/own.pem\n");
     expect_stores(&stores, "ssl.keystore.location=@/both.pem\nssl.keystore.type=JKS",
         "ssl.certificate.location=@/both.pem\nssl.key.location=@/both.pem\n");
-    expect_stores(&stores, "ssl.keystore.location=@/t.p12\nssl.keystore.password=secret",
-        "ssl.keystore.password=secret\nssl.keystore.location=@/t.p12\n");
+    expect_pem(&stores, "ssl.keystore.location=@/t.p12\nssl.keystore.password=secret",
+        "ssl.key.pem", "PRIVATE KEY", 1);
     expect_stores(&stores, "ssl.truststore.location=@/none",
         "line 1: ssl.truststore.location: @/none: No such file or directory");
     expect("ssl.truststore.location=\nssl.keystore.location=\n", "");
@@ -235,8 +235,7 @@ TEST(client_properties, reads_pem_texts)
         out_done(&text);
     }
     expect("ssl.truststore.certificates=-----BEGIN",
-        "line 1: ssl.truststore.certificates: neither PEM nor PKCS12 nor JKS with a key or a "
-        "certificate");
+        "line 1: ssl.truststore.certificates: neither PEM nor PKCS12 nor JKS with a certificate");
     stores_remove(&stores);
 }
 

@@ -57,6 +57,7 @@ client_tests = {
   'sql_registry': 300,
   'streams': 900,
   'tls': 300,
+  'tls_stores': 300,
   'tokens': 300,
   'top': 300,
   'transactions': 600,

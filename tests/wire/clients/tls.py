@@ -273,9 +273,6 @@ def keytool(*words):
     harness.run(["keytool", "-J-Xmx256m", "-storepass", "secret-store", "-noprompt", *words], timeout_s=harness.WAIT_S)
 
 
-LEAKS_ALLOWED = {"ASAN_OPTIONS": "detect_leaks=0"}
-
-
 def test_stores_of_java_clients():
     """A client command reads truststores and keystores that Java's keytool has made."""
     if not shutil.which("keytool"):
@@ -294,9 +291,8 @@ def test_stores_of_java_clients():
                             f"ssl.truststore.location={place / 'trust'}.{kind}\n"
                             "ssl.truststore.password=secret-store\n"
                             f"ssl.keystore.location={place / 'own'}.{kind}\nssl.keystore.password=secret-store\n")
-            # librdkafka does not free the certificate of a PKCS #12 keystore.
-            harness.millrace("produce", kind, "--command-config", file, input="one\n", env=LEAKS_ALLOWED)
-            done = harness.millrace("consume", kind, "--command-config", file, env=LEAKS_ALLOWED)
+            harness.millrace("produce", kind, "--command-config", file, input="one\n")
+            done = harness.millrace("consume", kind, "--command-config", file)
             assert done.stdout == b"one\n", done
 
 

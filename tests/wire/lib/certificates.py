@@ -37,6 +37,20 @@ class Place:
         (self.path / f"{name}.pem").write_text(both)
         return self / f"{name}.pem"
 
+    def issue_chain(self, name: str, count: int, size: int = 0) -> str:
+        """NAME.pem with a key and `count` certificates below `ca`, each of which has `size` more bytes."""
+        (self.path / "more").write_text(
+            f"basicConstraints=CA:true\ncrlDistributionPoints=URI:http://pki.example/{'x' * size}\n")
+        issuer, chain = "ca", ""
+        for level in (f"{name}-{number}" for number in range(count)):
+            self.openssl("req", "-newkey", "ec", *CURVE, "-nodes", "-subj", f"/CN={level}", "-keyout",
+                         self / f"{level}.key", "-out", self / "request")
+            self.openssl("x509", "-req", "-in", self / "request", "-CA", self / f"{issuer}.pem", "-CAkey",
+                         self / f"{issuer}.key", "-extfile", self / "more", "-out", self / f"{level}.pem")
+            issuer, chain = level, (self.path / f"{level}.pem").read_text() + chain
+        (self.path / f"{name}.pem").write_text((self.path / f"{issuer}.key").read_text() + chain)
+        return self / f"{name}.pem"
+
     def broker(self, **settings):
         """A broker with the listeners PLAINTEXT and SSL."""
         port, tls = harness.free_port(), harness.free_port()
