@@ -2,13 +2,12 @@
 #include "broker/authentication/jwks.h"
 
 #include <errno.h>
-#include <jansson.h>
 #include <openssl/bn.h>
 #include <openssl/core_names.h>
 #include <openssl/err.h>
 #include <openssl/param_build.h>
 
-#include "broker/config/json_text.h"
+#include "processors/sql/formats/json_read.h"
 #include "protocol/base/base64.h"
 #include "protocol/base/mem.h"
 
@@ -19,6 +18,8 @@ enum {
     COORDINATE_MAX = 66, /* bytes of P-521 */
     POINT_UNCOMPRESSED = 4,
 };
+
+const char *const jwk_label_names[JWK_LABELS] = { "kid", "x5t", "x5t#S256", "alg" };
 
 static const struct {
     const char *name; /* also that of the group in OpenSSL */
@@ -32,14 +33,13 @@ static const struct {
 
 /* Decode a member into `to`. Returns its length, or 0 if it is missing, malformed or longer than
  * `size`. */
-static size_t jwk_bytes(const json_t *jwk, const char *name, uint8_t *to, size_t size)
+static size_t jwk_bytes(const struct json_value *jwk, const char *name, uint8_t *to, size_t size)
 {
-    const json_t *text = json_object_get(jwk, name);
-    struct bytes from = bytes_of(json_string_value(text), json_string_length(text));
+    struct bytes from = json_member_text(jwk, name);
     size_t len;
     while (from.len && from.data[from.len - 1] == '=') /* some tools write the padding */
         from.len--;
-    if (from.len > size / 3 * 4 + 4)
+    if (from.len == 0 || from.len > size / 3 * 4 + 4)
         return 0;
     uint8_t *decoded = mem_alloc(from.len + 1);
     if (base64_read_url(from, decoded, &len) || len > size)
@@ -74,7 +74,7 @@ static EVP_PKEY *jwk_create(const char *algorithm, OSSL_PARAM_BLD *values)
     return key;
 }
 
-static EVP_PKEY *jwk_read_rsa(const json_t *jwk)
+static EVP_PKEY *jwk_read_rsa(const struct json_value *jwk)
 {
     uint8_t modulus[RSA_BITS_MAX / 8], exponent[RSA_EXPONENT_BYTES_MAX];
     size_t modulus_len = jwk_bytes(jwk, "n", modulus, sizeof(modulus));
@@ -93,14 +93,14 @@ static EVP_PKEY *jwk_read_rsa(const json_t *jwk)
     return key;
 }
 
-static EVP_PKEY *jwk_read_ec(const json_t *jwk, enum jwk_type *ret_type)
+static EVP_PKEY *jwk_read_ec(const struct json_value *jwk, enum jwk_type *ret_type)
 {
-    const char *name = json_string_value(json_object_get(jwk, "crv"));
+    struct bytes name = json_member_text(jwk, "crv");
     uint8_t point[1 + 2 * COORDINATE_MAX] = { POINT_UNCOMPRESSED };
     size_t curve = 0;
-    while (name && curve < ARRAY_COUNT(curves) && strcmp(name, curves[curve].name) != 0)
+    while (curve < ARRAY_COUNT(curves) && !bytes_equal_text(name, curves[curve].name))
         curve++;
-    if (!name || curve == ARRAY_COUNT(curves))
+    if (curve == ARRAY_COUNT(curves))
         return NULL;
     size_t size = curves[curve].size;
     if (jwk_bytes(jwk, "x", point + 1, size) != size ||
@@ -119,74 +119,111 @@ static EVP_PKEY *jwk_read_ec(const json_t *jwk, enum jwk_type *ret_type)
 }
 
 /* Return whether the key may verify signatures (`use` and `key_ops`). */
-static bool jwk_verifies(const json_t *jwk)
+static bool jwk_verifies(const struct json_value *jwk)
 {
-    const char *use = json_string_value(json_object_get(jwk, "use"));
-    const json_t *operations = json_object_get(jwk, "key_ops"), *operation;
-    size_t i;
-    if (use && strcmp(use, "sig") != 0)
+    struct bytes use = json_member_text(jwk, "use");
+    const struct json_value *operations = json_member(jwk, "key_ops");
+    if (use.data && !bytes_equal_text(use, "sig"))
         return false;
-    if (!json_is_array(operations))
+    if (!operations || operations->kind != JSON_IS_ARRAY)
         return true;
-    json_array_foreach(operations, i, operation)
+    json_each_item(operation, operations)
     {
-        const char *name = json_string_value(operation);
-        if (name && strcmp(name, "verify") == 0)
+        if (bytes_equal_text(operation->text, "verify"))
             return true;
     }
     return false;
 }
 
-static void jwks_add(struct jwks *keys, const json_t *jwk)
+/* Return the digest of the key's certificate (x5c) in base64url, or NULL if it has none. */
+static char *jwk_thumbprint(const struct json_value *jwk, const EVP_MD *algorithm)
 {
-    const char *type = json_string_value(json_object_get(jwk, "kty"));
-    const char *id = json_string_value(json_object_get(jwk, "kid"));
+    const struct json_value *chain = json_member(jwk, "x5c");
+    if (!chain || chain->kind != JSON_IS_ARRAY || chain->size < 2)
+        return NULL;
+    uint8_t digest[EVP_MAX_MD_SIZE], *der = mem_alloc(chain[1].text.len + 1);
+    struct out text = { 0 };
+    unsigned size;
+    size_t len;
+    if (base64_read(chain[1].text, der, &len) == 0 &&
+        EVP_Digest(der, len, digest, &size, algorithm, NULL) == 1) {
+        base64_write(&text, bytes_of(digest, size));
+        out_bytes(&text, "", 1);
+        for (uint8_t *at = text.data; *at; at++)
+            *at = *at == '+' ? '-' : *at == '/' ? '_' : *at == '=' ? 0 : *at;
+    }
+    mem_free(der);
+    return (char *)text.data;
+}
+
+static void jwks_add(struct jwks *keys, const struct json_value *jwk)
+{
+    struct bytes type = json_member_text(jwk, "kty");
     struct jwk key = { .type = JWK_RSA };
-    if (!type || !jwk_verifies(jwk))
+    if (!jwk_verifies(jwk))
         return;
-    if (strcmp(type, "RSA") == 0)
+    if (bytes_equal_text(type, "RSA"))
         key.key = jwk_read_rsa(jwk);
-    else if (strcmp(type, "EC") == 0)
+    else if (bytes_equal_text(type, "EC"))
         key.key = jwk_read_ec(jwk, &key.type);
     if (!key.key)
         return;
-    key.id = id ? mem_strdup(id) : NULL;
+    for (int label = 0; label < JWK_LABELS; label++) {
+        struct bytes text = json_member_text(jwk, jwk_label_names[label]);
+        if (text.data)
+            key.labels[label] = mem_strndup((const char *)text.data, text.len);
+        else if (label == JWK_SHA1 || label == JWK_SHA256)
+            key.labels[label] = jwk_thumbprint(jwk, label == JWK_SHA1 ? EVP_sha1() : EVP_sha256());
+    }
     if (keys->count == keys->capacity)
         mem_grow(keys->keys, &keys->capacity, keys->count + 1);
     keys->keys[keys->count++] = key;
 }
 
-int jwks_read(struct bytes text, struct jwks *ret, struct out *why)
+static int jwks_add_all(struct jwks *keys, const struct json_value *list, struct out *why)
 {
-    json_error_t error;
-    *ret = (struct jwks){ 0 };
-    json_t *root =
-        text.len <= JWKS_SIZE_MAX ? json_text_read(text, JSON_REJECT_DUPLICATES, &error) : NULL;
-    const json_t *list = json_object_get(root, "keys"), *jwk;
-    size_t i;
-    if (json_array_size(list) <= JWKS_KEYS_MAX)
-        json_array_foreach(list, i, jwk)
-        {
-            jwks_add(ret, jwk);
-        }
-    if (!json_is_array(list))
-        out_text(why, "this is not a JWKS, which has the form {\"keys\": [...]}");
-    else if (json_array_size(list) > JWKS_KEYS_MAX)
+    size_t count = 0;
+    json_each_item(jwk, list)
+    {
+        count++;
+    }
+    if (count > JWKS_KEYS_MAX) {
         out_printf(why, "there are more than %d keys", JWKS_KEYS_MAX);
-    else if (ret->count == 0)
+        return -ENOKEY;
+    }
+    json_each_item(jwk, list)
+    {
+        jwks_add(keys, jwk);
+    }
+    if (keys->count == 0)
         out_printf(why,
             "none of its %zu keys can verify tokens, which needs RSA with at least %d bits, or EC "
             "with P-256, P-384 or P-521",
-            json_array_size(list), RSA_BITS_MIN);
-    json_decref(root);
-    return ret->count ? 0 : -EINVAL;
+            count, RSA_BITS_MIN);
+    return keys->count ? 0 : -ENOKEY;
+}
+
+int jwks_read(struct bytes text, struct jwks *ret, struct out *why)
+{
+    struct json_values json = { 0 };
+    int status = -EINVAL;
+    *ret = (struct jwks){ 0 };
+    bool parsed = text.len <= JWKS_SIZE_MAX && json_values_read(text, &json) == 0;
+    const struct json_value *list = parsed ? json_member(json.values, "keys") : NULL;
+    if (list && list->kind == JSON_IS_ARRAY)
+        status = jwks_add_all(ret, list, why);
+    else
+        out_text(why, "this is not a JWKS, which has the form {\"keys\": [...]}");
+    json_values_done(&json);
+    return status;
 }
 
 void jwks_done(struct jwks *keys)
 {
     for (size_t i = 0; i < keys->count; i++) {
         EVP_PKEY_free(keys->keys[i].key);
-        mem_free(keys->keys[i].id);
+        for (int label = 0; label < JWK_LABELS; label++)
+            mem_free(keys->keys[i].labels[label]);
     }
     mem_free(keys->keys);
     *keys = (struct jwks){ 0 };

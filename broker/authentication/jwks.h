@@ -14,13 +14,17 @@
 
 enum {
     JWKS_SIZE_MAX = 1 << 20, /* bytes of the text */
-    JWKS_KEYS_MAX = 100,
+    JWKS_KEYS_MAX = 1000,
 };
 
 enum jwk_type { JWK_RSA, JWK_P256, JWK_P384, JWK_P521 };
 
+/* The members that a key and the header of a token have in common. */
+enum jwk_label { JWK_ID, JWK_SHA1, JWK_SHA256, JWK_ALGORITHM, JWK_LABELS };
+extern const char *const jwk_label_names[JWK_LABELS];
+
 struct jwk {
-    char *id; /* NULL: none */
+    char *labels[JWK_LABELS]; /* NULL: none; missing thumbprints are computed from x5c */
     enum jwk_type type;
     EVP_PKEY *key;
 };
@@ -31,8 +35,8 @@ struct jwks {
 };
 
 /* Read the keys that can verify signatures. Others are skipped: those for encryption, symmetric and
- * private ones, RSA keys with less than 2048 bits. Returns 0, or -EINVAL and appends the reason to
- * `why` if the text is not a JWKS or no key is left. */
+ * private ones, RSA keys with less than 2048 bits. Returns 0; -EINVAL if the text is not a JWKS;
+ * -ENOKEY if it is one, but has no usable key, or too many. Appends the reason to `why`. */
 int jwks_read(struct bytes text, struct jwks *ret, struct out *why) MUST_CHECK;
 /* Free the keys. Accepts a zeroed struct. */
 void jwks_done(struct jwks *keys);

@@ -66,8 +66,8 @@ static void jwks_source_run(struct work_job *job)
     int status = config->keys_path
                      ? jwks_read_file(config->keys_path, &text, &source->why)
                      : jwks_fetch(config->keys_url, &source->stopping, &text, &source->why);
-    if (!status && jwks_read(bytes_of(text.data, text.len), &source->result, &source->why))
-        jwks_done(&source->result);
+    source->is_jwks = !status && jwks_read(bytes_of(text.data, text.len), &source->result,
+                                     &source->why) != -EINVAL;
     out_done(&text);
 }
 
@@ -85,27 +85,38 @@ static int64_t jwks_source_pause_ms(const struct jwks_source *source)
     return pause > PAUSE_MIN_MS ? pause : PAUSE_MIN_MS;
 }
 
+/* Log the result of reading, unless it changes nothing. */
+static void jwks_source_log(const struct jwks_source *source)
+{
+    const struct listener_config *listener = source->listener;
+    bool had_keys = source->version && source->version->keys.count > 0;
+    bool keeps_keys = had_keys && !source->is_jwks, withdrawn = had_keys && source->is_jwks;
+    if (source->result.count > 0 && source->failures > 0)
+        platform_log(source->platform, LOG_INFO,
+            "listener %s: the keys that verify tokens were read again", listener->name);
+    if (source->result.count == 0 && (source->failures == 0 || withdrawn) && !source->stopping)
+        platform_log(source->platform, keeps_keys ? LOG_WARNING : LOG_ERROR,
+            "listener %s: the keys that verify tokens cannot be read from %s: %.*s%s",
+            listener->name, listener->oauth.keys_url, (int)source->why.len,
+            (const char *)source->why.data,
+            keeps_keys  ? "; the earlier ones are used"
+            : withdrawn ? "; all tokens are refused"
+                        : "");
+}
+
 /* Take over the result of reading, and set the time of the next one. */
 static void jwks_source_update(struct jwks_source *source)
 {
-    const struct listener_config *listener = source->listener;
     bool read = source->result.count > 0;
     source->read_ns = clock_monotonic_ns(source->platform->clock);
-    if (read) {
+    jwks_source_log(source);
+    if (source->is_jwks) {
         jwks_version_unref(source->version);
         source->version = mem_zalloc(1, sizeof(*source->version));
         source->version->references = 1;
         source->version->keys = source->result;
         source->result = (struct jwks){ 0 };
     }
-    if (!read && source->failures == 0 && !source->stopping)
-        platform_log(source->platform, source->version ? LOG_WARNING : LOG_ERROR,
-            "listener %s: the keys that verify tokens cannot be read from %s: %.*s%s",
-            listener->name, listener->oauth.keys_url, (int)source->why.len,
-            (const char *)source->why.data, source->version ? "; the earlier ones are used" : "");
-    else if (read && source->failures > 0)
-        platform_log(source->platform, LOG_INFO,
-            "listener %s: the keys that verify tokens were read again", listener->name);
     source->failures = read ? 0 : source->failures + 1;
     out_done(&source->why);
     if (!source->stopping)
@@ -143,7 +154,7 @@ int jwks_source_open(struct jwks_source *source, struct platform *platform)
     source->timer.fire = jwks_source_fire;
     jwks_source_run(&source->job);
     jwks_source_update(source);
-    return source->version ? 0 : -ENOKEY;
+    return source->failures ? -ENOKEY : 0;
 }
 
 bool jwks_source_refresh(struct jwks_source *source)

@@ -3,7 +3,8 @@
  * again at regular times, from the file or the address in the configuration.
  *
  * All functions run on the event loop. Reading runs on the thread pool, except at the start. If it
- * fails, the earlier keys stay in use, and it is tried again after a while.
+ * fails, the earlier keys stay in use, and it is tried again after a while. A JWKS without
+ * a usable key is no such failure: its provider has withdrawn the earlier keys.
  */
 #ifndef BROKER_AUTHENTICATION_JWKS_SOURCE_H
 #define BROKER_AUTHENTICATION_JWKS_SOURCE_H
@@ -32,8 +33,9 @@ struct jwks_source {
     struct platform *platform;
     struct timer timer;
     struct work_job job;
-    bool reading;       /* `job` runs, and owns the next two fields */
-    struct jwks result; /* no keys: reading failed */
+    bool reading; /* `job` runs, and owns the next three fields */
+    bool is_jwks; /* the text was read, and `result` has its keys, if any */
+    struct jwks result;
     struct out why;
     uint32_t failures; /* since the last success */
     int64_t read_ns;   /* when the last attempt ended */

@@ -4,23 +4,23 @@
  *     base64url(header) "." base64url(claims) "." base64url(signature)
  *
  * Only the header is parsed before the signature is verified. Its size is limited, because parsed
- * JSON takes much more memory than its text.
+ * JSON takes much more memory than its text. Values that the broker does not use may be any JSON;
+ * Jansson would refuse large numbers and some escapes.
  */
 #include "broker/authentication/jwt.h"
 
 #include <errno.h>
-#include <jansson.h>
 #include <openssl/ecdsa.h>
 #include <openssl/err.h>
 #include <openssl/rsa.h>
 
-#include "broker/config/json_text.h"
+#include "processors/sql/formats/json_read.h"
 #include "protocol/base/base64.h"
 #include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 
 enum {
-    HEADER_MAX = 8192, /* characters in base64 */
+    HEADER_MAX = 32 * 1024, /* characters in base64; it may have a chain of certificates */
     MS_PER_S = 1000,
     DER_SIZE_MAX = 160, /* of a signature with P-521 */
 };
@@ -68,56 +68,114 @@ static bool jwt_split(struct bytes token, struct parts *ret)
     return true;
 }
 
-/* Parse a part. Returns NULL if it is not a JSON object in base64. */
-static json_t *jwt_parse(struct bytes part)
+/* The header or the claims. */
+struct object {
+    uint8_t *text;
+    struct json_values json;
+};
+
+/* Parse a part. Returns NULL if it is not a JSON object in base64. Call object_done in any case. */
+static const struct json_value *object_parse(struct object *to, struct bytes part)
 {
     size_t len;
-    json_t *json = NULL;
-    uint8_t *text = mem_alloc(part.len + 1);
-    if (base64_read_url(part, text, &len) == 0)
-        json = json_text_read(bytes_of(text, len), JSON_REJECT_DUPLICATES, NULL);
-    mem_free(text);
-    if (json_is_object(json))
-        return json;
-    json_decref(json);
-    return NULL;
+    to->text = mem_alloc(part.len + 1);
+    if (base64_read_url(part, to->text, &len) ||
+        json_values_read(bytes_of(to->text, len), &to->json))
+        return NULL;
+    return to->json.values->kind == JSON_IS_OBJECT ? to->json.values : NULL;
+}
+
+static void object_done(struct object *object)
+{
+    json_values_done(&object->json);
+    mem_free(object->text);
+}
+
+/* Return the value of a member, or NULL if it is missing or null. For a name that is there twice,
+ * return an empty object, which is not valid as a name, a time or an algorithm. */
+static const struct json_value *member(const struct json_value *object, const char *name)
+{
+    static const struct json_value ambiguous = { .kind = JSON_IS_OBJECT, .size = 1 };
+    const struct json_value *found = NULL;
+    json_each_member(at, object)
+    {
+        if (bytes_equal_text(at->text, name))
+            found = found ? &ambiguous : at + 1;
+    }
+    return found && found->kind != JSON_IS_NULL ? found : NULL;
+}
+
+static bool is_kind(const struct json_value *value, enum json_kind kind)
+{
+    return value && value->kind == kind;
+}
+
+static bool is_text(const struct json_value *value, const char *text)
+{
+    return is_kind(value, JSON_IS_STRING) && bytes_equal_text(value->text, text);
+}
+
+static bool is_text_in_any_case(const struct json_value *value, const char *text)
+{
+    return is_kind(value, JSON_IS_STRING) && value->text.len == strlen(text) &&
+           c_strncasecmp((const char *)value->text.data, text, value->text.len) == 0;
 }
 
 /* ---- signature ---- */
 
 /* Return the algorithm, or NULL and the reason if the header is not accepted. */
-static const struct algorithm *jwt_algorithm(const json_t *header, const char **ret_why)
+static const struct algorithm *jwt_algorithm(const struct json_value *header, const char **ret_why)
 {
-    const char *name = json_string_value(json_object_get(header, "alg"));
-    const char *content = json_string_value(json_object_get(header, "cty"));
-    const json_t *encoded = json_object_get(header, "b64");
-    if (json_object_get(header, "crit") || (encoded && !json_is_true(encoded)) ||
-        (content && c_strcasecmp(content, "JWT") == 0)) {
+    const struct json_value *name = member(header, "alg"), *encoded = member(header, "b64");
+    if (member(header, "crit") || (encoded && encoded->kind != JSON_IS_TRUE) ||
+        is_text_in_any_case(member(header, "cty"), "JWT")) {
         *ret_why = "the header of the token needs an extension that is not implemented";
         return NULL;
     }
-    for (size_t i = 0; name && i < ARRAY_COUNT(algorithms); i++)
-        if (strcmp(name, algorithms[i].name) == 0)
+    for (size_t i = 0; i < ARRAY_COUNT(algorithms); i++)
+        if (is_text(name, algorithms[i].name))
             return &algorithms[i];
-    *ret_why = name && c_strcasecmp(name, "none") == 0
+    *ret_why = is_text_in_any_case(name, "none")
                    ? "the token is not signed"
                    : "the token has no signature of the kinds RS, PS and ES";
     return NULL;
 }
 
-/* Return the first key of this type that has the id in the header. If the header has none, any id
- * is right. */
-static EVP_PKEY *jwt_find_key(
-    const struct jwks *keys, const json_t *header, const struct algorithm *algorithm)
+/* Return 1 if the header and the key have the same label, -1 if they differ, 0 if one has none. */
+static int label_agrees(
+    const struct json_value *const *wanted, const struct jwk *key, enum jwk_label label)
 {
-    const json_t *wanted = json_object_get(header, "kid");
-    const char *id = json_string_value(wanted);
+    if (!wanted[label] || !key->labels[label])
+        return 0;
+    return is_text(wanted[label], key->labels[label]) ? 1 : -1;
+}
+
+/* Return the key of this type that has the id in the header; if the header has none, any id is
+ * right. Among several the thumbprints decide, then the algorithm, then the order. *ret_doubtful
+ * is set if the thumbprint in the header is another one. */
+static EVP_PKEY *jwt_find_key(const struct jwks *keys, const struct json_value *header,
+    const struct algorithm *algorithm, bool *ret_doubtful)
+{
+    const struct json_value *wanted[JWK_LABELS];
+    EVP_PKEY *best = NULL;
+    int most = 0;
+    for (int label = 0; label < JWK_LABELS; label++)
+        wanted[label] = member(header, jwk_label_names[label]);
     for (size_t i = 0; i < keys->count; i++) {
         const struct jwk *key = &keys->keys[i];
-        if (key->type == algorithm->key && (!wanted || (id && key->id && strcmp(id, key->id) == 0)))
-            return key->key;
+        if (key->type != algorithm->key ||
+            (wanted[JWK_ID] && label_agrees(wanted, key, JWK_ID) < 1))
+            continue;
+        int thumbprints =
+            label_agrees(wanted, key, JWK_SHA1) + label_agrees(wanted, key, JWK_SHA256);
+        int rank = 3 * thumbprints + label_agrees(wanted, key, JWK_ALGORITHM);
+        if (best && rank <= most)
+            continue;
+        best = key->key;
+        most = rank;
+        *ret_doubtful = thumbprints < 0;
     }
-    return NULL;
+    return best;
 }
 
 /* Convert a signature of ECDSA from its two numbers to the form of OpenSSL. Returns its length, or
@@ -159,11 +217,14 @@ static bool jwt_signature_is_valid(
 static int jwt_check_signature(
     const struct parts *parts, const struct jwks *keys, const char **ret_why)
 {
-    json_t *header = parts->header.len <= HEADER_MAX ? jwt_parse(parts->header) : NULL;
+    struct object parsed = { 0 };
+    bool doubtful = false;
+    const struct json_value *header =
+        parts->header.len <= HEADER_MAX ? object_parse(&parsed, parts->header) : NULL;
     *ret_why = "the token is not a JWT";
     const struct algorithm *algorithm = header ? jwt_algorithm(header, ret_why) : NULL;
-    EVP_PKEY *key = algorithm ? jwt_find_key(keys, header, algorithm) : NULL;
-    json_decref(header);
+    EVP_PKEY *key = algorithm ? jwt_find_key(keys, header, algorithm, &doubtful) : NULL;
+    object_done(&parsed);
     if (!algorithm)
         return -EACCES;
     if (!key) {
@@ -176,29 +237,32 @@ static int jwt_check_signature(
         base64_read_url(parts->signature, signature, &len) == 0 &&
         jwt_signature_is_valid(algorithm, key, parts->signed_text, bytes_of(signature, len));
     mem_free(signature);
-    *ret_why = "the signature of the token is wrong";
-    return valid ? 0 : -EACCES;
+    *ret_why = doubtful ? "the JWKS has no key with the thumbprint in the token (x5t)"
+                        : "the signature of the token is wrong";
+    return valid ? 0 : doubtful ? -ENOKEY : -EACCES;
 }
 
 /* ---- claims ---- */
 
 /* Read a time in whole seconds. A missing one is `missing`. Returns false if it is not a time. */
-static bool jwt_read_time(const json_t *claims, const char *name, int64_t missing, int64_t *ret)
+static bool jwt_read_time(
+    const struct json_value *claims, const char *name, int64_t missing, int64_t *ret)
 {
-    const json_t *value = json_object_get(claims, name);
-    double number = json_number_value(value);
+    const struct json_value *value = member(claims, name);
+    double number;
     *ret = missing;
-    if (!value || json_is_null(value))
+    if (!value)
         return true;
-    if (!json_is_number(value) || !(number >= 0 && number <= (double)seconds_max))
+    if (value->kind != JSON_IS_NUMBER || json_to_double(value, &number) ||
+        !(number >= 0 && number <= (double)seconds_max))
         return false;
     *ret = (int64_t)number;
     return true;
 }
 
 /* Return why the token is not valid at this time, or NULL. */
-static const char *jwt_check_times(
-    const json_t *claims, const struct oauth_config *rules, int64_t now_ms, int64_t *ret_expires)
+static const char *jwt_check_times(const struct json_value *claims,
+    const struct oauth_config *rules, int64_t now_ms, int64_t *ret_expires)
 {
     int64_t expires, issued, begins, now = now_ms / MS_PER_S, skew = rules->clock_skew_s;
     if (!jwt_read_time(claims, "exp", -1, &expires) || expires < 0)
@@ -213,33 +277,33 @@ static const char *jwt_check_times(
     return now + skew < begins ? "the token is not valid yet (nbf)" : NULL;
 }
 
-static bool text_is_expected(const json_t *text, const struct text_list *expected)
+static bool text_is_expected(const struct json_value *text, const struct text_list *expected)
 {
-    for (size_t i = 0; i < expected->count && json_is_string(text); i++)
-        if (strcmp(json_string_value(text), expected->items[i]) == 0)
+    for (size_t i = 0; i < expected->count; i++)
+        if (is_text(text, expected->items[i]))
             return true;
     return false;
 }
 
 /* Return why the issuer or the audience of the token is wrong, or NULL. Like Kafka, refuses a token
  * with an audience if none is expected. */
-static const char *jwt_check_parties(const json_t *claims, const struct oauth_config *rules)
+static const char *jwt_check_parties(
+    const struct json_value *claims, const struct oauth_config *rules)
 {
-    const json_t *issuer = json_object_get(claims, "iss"), *item;
-    const json_t *audience = json_object_get(claims, "aud");
-    size_t i;
-    if ((issuer && !json_is_string(issuer)) ||
-        (rules->issuer && (!issuer || strcmp(json_string_value(issuer), rules->issuer) != 0)))
+    const struct json_value *issuer = member(claims, "iss"), *audience = member(claims, "aud");
+    if ((issuer && issuer->kind != JSON_IS_STRING) ||
+        (rules->issuer && !is_text(issuer, rules->issuer)))
         return "the token has another issuer (iss) than sasl.oauthbearer.expected.issuer";
     if (!audience && rules->audiences.count == 0)
         return NULL;
     if (text_is_expected(audience, &rules->audiences))
         return NULL;
-    json_array_foreach(audience, i, item)
-    {
-        if (text_is_expected(item, &rules->audiences))
-            return NULL;
-    }
+    if (is_kind(audience, JSON_IS_ARRAY))
+        json_each_item(item, audience)
+        {
+            if (text_is_expected(item, &rules->audiences))
+                return NULL;
+        }
     return rules->audiences.count
                ? "the token is for another audience (aud) than sasl.oauthbearer.expected.audience"
                : "the token is for an audience (aud), and sasl.oauthbearer.expected.audience is "
@@ -247,9 +311,9 @@ static const char *jwt_check_parties(const json_t *claims, const struct oauth_co
 }
 
 /* Remove white space from both ends. */
-static struct bytes text_trimmed(const json_t *text)
+static struct bytes text_trimmed(const struct json_value *text)
 {
-    struct bytes trimmed = bytes_of(json_string_value(text), json_string_length(text));
+    struct bytes trimmed = is_kind(text, JSON_IS_STRING) ? text->text : bytes_of("", 0);
     while (trimmed.len && trimmed.data[0] <= ' ')
         trimmed = bytes_of(trimmed.data + 1, trimmed.len - 1);
     while (trimmed.len && trimmed.data[trimmed.len - 1] <= ' ')
@@ -258,39 +322,49 @@ static struct bytes text_trimmed(const json_t *text)
 }
 
 /* Return whether the scopes are texts that are not empty, and none is there twice. */
-static bool jwt_scopes_are_valid(const json_t *scopes)
+static bool jwt_scopes_are_valid(const struct json_value *scopes)
 {
-    size_t i;
-    const json_t *scope;
-    if (json_is_string(scopes))
+    if (is_kind(scopes, JSON_IS_STRING))
         return text_trimmed(scopes).len > 0;
-    json_array_foreach(scopes, i, scope)
+    if (!is_kind(scopes, JSON_IS_ARRAY))
+        return true;
+    json_each_item(scope, scopes)
     {
         struct bytes name = text_trimmed(scope);
         if (name.len == 0)
             return false;
-        for (size_t k = 0; k < i; k++)
-            if (bytes_equal(name, text_trimmed(json_array_get(scopes, k))))
+        for (const struct json_value *earlier = scopes + 1; earlier < scope; earlier++)
+            if (bytes_equal(name, text_trimmed(earlier)))
                 return false;
     }
     return true;
 }
 
-static const char *jwt_check_claims(
-    const json_t *claims, const struct oauth_config *rules, int64_t now_ms, struct jwt *ret)
+/* Return whether a text can name a user. The name is written to the log. Different names must stay
+ * different, but all halves of surrogate pairs are read as U+FFFD. */
+static bool jwt_name_is_valid(struct bytes whole, struct bytes trimmed)
+{
+    static const char replacement[] = "\xef\xbf\xbd";
+    for (size_t i = 0; i < trimmed.len; i++)
+        if (trimmed.data[i] < ' ' || trimmed.data[i] == 0x7f)
+            return false;
+    return !memchr(whole.data, 0, whole.len) &&
+           !memmem(whole.data, whole.len, replacement, strlen(replacement));
+}
+
+static const char *jwt_check_claims(const struct json_value *claims,
+    const struct oauth_config *rules, int64_t now_ms, struct jwt *ret)
 {
     const char *why = jwt_check_times(claims, rules, now_ms, &ret->expires_ms);
     if (!why)
         why = jwt_check_parties(claims, rules);
     if (why)
         return why;
-    if (!jwt_scopes_are_valid(json_object_get(claims, rules->scope_claim)))
+    if (!jwt_scopes_are_valid(member(claims, rules->scope_claim)))
         return "the scope in the token (sasl.oauthbearer.scope.claim.name) is malformed";
-    struct bytes subject = text_trimmed(json_object_get(claims, rules->subject_claim));
-    for (size_t i = 0; i < subject.len; i++)
-        if (subject.data[i] < ' ' || subject.data[i] == 0x7f) /* it will be written to the log */
-            subject.len = 0;
-    if (subject.len == 0)
+    const struct json_value *name = member(claims, rules->subject_claim);
+    struct bytes subject = text_trimmed(name);
+    if (subject.len == 0 || !jwt_name_is_valid(name->text, subject))
         return "the token has no valid name of a user (sasl.oauthbearer.sub.claim.name)";
     ret->subject = mem_strndup((const char *)subject.data, subject.len);
     return NULL;
@@ -307,8 +381,9 @@ int jwt_verify(struct bytes token, const struct jwks *keys, const struct oauth_c
     int status = jwt_check_signature(&parts, keys, ret_why);
     if (status)
         return status;
-    json_t *claims = jwt_parse(parts.claims);
+    struct object parsed = { 0 };
+    const struct json_value *claims = object_parse(&parsed, parts.claims);
     *ret_why = claims ? jwt_check_claims(claims, rules, now_ms, ret) : "the claims are malformed";
-    json_decref(claims);
+    object_done(&parsed);
     return *ret_why ? -EACCES : 0;
 }

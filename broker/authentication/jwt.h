@@ -18,7 +18,7 @@ struct jwt {
 
 /* Verify a token. `now_ms` is the time since 1970. Returns 0 and fills `ret`, whose subject the
  * caller frees. Otherwise sets `ret_why` to a static text and returns -ENOKEY if no key has the id
- * in the token, or -EACCES for all other reasons. May be called on any thread. */
+ * or the thumbprint in the token, or -EACCES for all other reasons. May be called on any thread. */
 int jwt_verify(struct bytes token, const struct jwks *keys, const struct oauth_config *rules,
     int64_t now_ms, struct jwt *ret, const char **ret_why) MUST_CHECK;
 

@@ -127,6 +127,57 @@ TEST(jwt, trusts_only_the_configured_keys)
     EVP_PKEY_free(foreign);
 }
 
+/* The certificate of a key is "abc" here: FIPS 180 has its digests. */
+#define ABC_SHA1   "qZk-NkcGgWq6PiVxeFDCbJzQ2J0"
+#define ABC_SHA256 "ungWv48Bz-pBQUDeXa4iI7ADYaOWF3qctBD_YfIAFa0"
+
+TEST(jwt, finds_its_key_by_thumbprint)
+{
+    static const char *const more[] = { ",\"x5t\":\"one\",\"x5t#S256\":\"ONE\",\"alg\":\"ES384\"",
+        ",\"x5t\":\"two\",\"x5t#S256\":\"TWO\",\"x\\u0000\":1e999",
+        ",\"x5c\":[\"YWJj\",\"eHl6\"]" };
+    static const struct {
+        const char *header;
+        int key, status;
+    } cases[] = {
+        { ",\"x5t\":\"one\"", 0, 0 },
+        { ",\"x5t\":\"two\"", 1, 0 },
+        { ",\"x5t#S256\":\"ONE\"", 0, 0 },
+        { ",\"x5t#S256\":\"TWO\",\"kid\":\"a\",\"n\":18446744073709551616", 1, 0 },
+        { ",\"x5t\":\"" ABC_SHA1 "\"", 2, 0 },
+        { ",\"x5t#S256\":\"" ABC_SHA256 "\",\"kid\":null", 2, 0 },
+        { "", 1, 0 }, /* the first key is for another algorithm */
+        { ",\"x5t\":\"one\"", 1, -EACCES },
+        { ",\"x5t\":\"new\"", 2, -ENOKEY }, /* the broker reads the keys again */
+        { ",\"x5t\":\"two\",\"kid\":\"b\"", 1, -ENOKEY },
+    };
+    EVP_PKEY *own[ARRAY_COUNT(more)];
+    struct out text = { 0 }, why = { 0 };
+    struct oauth_config rules = rules_any();
+    struct jwks keys;
+    for (size_t i = 0; i < ARRAY_COUNT(more); i++) {
+        out_text(&text, i ? "," : "{\"keys\":[");
+        own[i] = token_key("P-256");
+        token_jwk(&text, own[i], "a", more[i]);
+    }
+    out_text(&text, "]}");
+    cr_assert_eq(jwks_read(bytes_of(text.data, text.len), &keys, &why), 0);
+    for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
+        struct jwt jwt;
+        const char *reason;
+        text.len = 0;
+        token_sign(&text, own[cases[i].key], "ES256", cases[i].header, "{" CLAIMS "}");
+        int status = jwt_verify(
+            bytes_of(text.data, text.len), &keys, &rules, INT64_C(1000) * NOW_S, &jwt, &reason);
+        cr_expect_eq(status, cases[i].status, "%s: %s", cases[i].header, reason);
+        mem_free(jwt.subject);
+    }
+    for (size_t i = 0; i < ARRAY_COUNT(more); i++)
+        EVP_PKEY_free(own[i]);
+    jwks_done(&keys);
+    out_done(&text);
+}
+
 static const struct claims_case {
     const char *claims, *user; /* NULL: refused */
     bool audience, issuer;     /* they are expected */
@@ -150,7 +201,21 @@ static const struct claims_case {
     { "\"sub\":[\"ada\"],\"iat\":1999999000,\"exp\":2000001000", NULL },
     { "\"sub\":\"ada\\u0000x\",\"iat\":1999999000,\"exp\":2000001000", NULL }, /* stricter */
     { "\"sub\":\"ada\\nx\",\"iat\":1999999000,\"exp\":2000001000", NULL },     /* stricter */
+    { "\"sub\":\"ada\\u0000\",\"iat\":1999999000,\"exp\":2000001000", NULL },  /* stricter */
+    { "\"sub\":\"ada\\ud800\",\"iat\":1999999000,\"exp\":2000001000", NULL },  /* stricter */
+    { "\"s\\u0075b\":\"\\u0061da\",\"iat\":1999999000,\"exp\":2.000001e9", "ada" },
+    { "\"sub\":\"ada\",\"iat\":1999999000,\"exp\":18446744075709552616", NULL }, /* stricter */
+    { "\"sub\":5,\"iat\":1999999000,\"exp\":2000001000", NULL },
     { CLAIMS ",\"sub\":\"eve\"", NULL },
+    { CLAIMS ",\"exp\":2000001000", NULL },
+    { CLAIMS ",\"uid\":9223372036854775813", "ada" },
+    { CLAIMS ",\"x\":[-123456789012345678901234567890,1e999,1E-999,-0,{\"sub\":\"eve\"}]", "ada" },
+    { CLAIMS ",\"x\":\"\\u0000\\ud83d\",\"\\u0000\":{},\"\":null", "ada" },
+    { CLAIMS ",\"nbf\":null,\"iss\":null,\"aud\":null,\"scope\":null", "ada" },
+    { CLAIMS ",\"aud\":null", NULL, .audience = true },
+    { CLAIMS ",\"aud\":\"kafka\\u0000x\"", NULL, .audience = true },
+    { CLAIMS ",\"aud\":{\"kafka\":1}", NULL, .audience = true },
+    { CLAIMS ",\"iss\":\"https://id.example\\u0000\"", NULL, .issuer = true },
     { CLAIMS ",\"scope\":\"a b\"", "ada" },
     { CLAIMS ",\"scope\":[\"a\",\"b\"]", "ada" },
     { CLAIMS ",\"scope\":[\"a\",\"a\"]", NULL },
@@ -233,7 +298,8 @@ static void expect_no_keys(const char *text, const char *reason)
 {
     struct jwks keys;
     struct out why = { 0 };
-    cr_assert_eq(jwks_read(bytes_text(text), &keys, &why), -EINVAL, "%s", text);
+    cr_assert_eq(jwks_read(bytes_text(text), &keys, &why),
+        strstr(reason, "not a JWKS") ? -EINVAL : -ENOKEY, "%s", text);
     out_bytes(&why, "", 1);
     cr_assert(strstr((char *)why.data, reason), "%s: %s", text, (char *)why.data);
     out_done(&why);

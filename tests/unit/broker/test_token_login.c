@@ -243,6 +243,49 @@ static void add_line(void *context, enum log_level level, const char *line)
     out_printf(lines, "%s\n", line);
 }
 
+static bool is_let_in(struct scene *scene)
+{
+    struct client *client = client_connect(&scene->server);
+    (void)log_in(scene, client, scene->key, "a", "ada", 100);
+    return is_served(client);
+}
+
+static void replace_keys(struct scene *scene, const char *text)
+{
+    FILE *file = fopen(scene->path, "w");
+    cr_assert(file && fputs(text, file) >= 0 && fclose(file) == 0);
+    memory_broker_run(&scene->server, 11 * SECOND);
+}
+
+/* A text that is no JWKS leaves the keys as they are. A JWKS replaces them, whatever it has. */
+TEST(token_login, ends_when_the_last_key_is_withdrawn)
+{
+    static const char *const sets[] = { "{\"keys\":[]}",
+        "{\"n\":1e999,\"keys\":[{\"kty\":\"OKP\"}]}" };
+    struct scene scene;
+    struct out lines = { 0 };
+    scene_open(&scene, "sasl.oauthbearer.jwks.endpoint.refresh.ms=1000");
+    scene.server.sim.platform.log = add_line;
+    scene.server.sim.platform.log_context = &lines;
+    for (size_t i = 0; i < ARRAY_COUNT(sets); i++) {
+        replace_keys(&scene, "<html>busy</html>");
+        cr_assert(is_let_in(&scene));
+        lines.len = 0;
+        replace_keys(&scene, sets[i]);
+        cr_assert_not(is_let_in(&scene));
+        replace_keys(&scene, "");
+        cr_assert_not(is_let_in(&scene));
+        out_bytes(&lines, "", 1);
+        const char *line = strstr((const char *)lines.data, "; all tokens are refused");
+        cr_assert(line && !strstr(line, "cannot be read"), "%s", (const char *)lines.data);
+        write_keys(&scene, scene.key, "a");
+        memory_broker_run(&scene.server, 11 * SECOND);
+        cr_assert(is_let_in(&scene));
+    }
+    scene_close(&scene);
+    out_done(&lines);
+}
+
 TEST(token_login, logs_why_keys_cannot_be_read)
 {
     struct scene scene = { 0 };

@@ -97,7 +97,8 @@ def test_one_file_as_both_stores_of_the_broker():
         passwords, trust = make_stores(place), f"ssl.truststore.location={place / 'other.pem'}"
         ada, stranger = place.issue("ada", "/CN=ada"), place.issue("stranger", "/CN=admin", "other")
         for name in ("both.jks", "both.p12", "both-no-mac.p12"):
-            keys = dict(line.split("=") for kind in ("keystore", "truststore") for line in store_keys(kind, place / name))
+            lines = store_keys("keystore", place / name) + store_keys("truststore", place / name)
+            keys = dict(line.split("=") for line in lines)
             with place.broker(ssl_client_auth="required", ssl_key_password=passwords[name], **keys) as broker:
                 assert connects(place, broker, trust, f"ssl.keystore.location={ada}"), name
                 assert connects(place, broker, trust, f"ssl.keystore.location={place / 'own.pem'}"), name
