@@ -4,7 +4,9 @@
 
 #include "broker/control.h"
 #include "protocol/base/c_locale.h"
+#include "protocol/base/mem.h"
 #include "storage/backup.h"
+#include "storage/platform/disk_parents.h"
 
 static void respond(struct control_request *request, int status)
 {
@@ -24,6 +26,17 @@ static void backup_ended(void *context, int status)
     respond(context, status);
 }
 
+/* Return whether `dir` is in the data directory, also if links or ".." lead there. */
+static bool is_in_data_directory(const struct broker_config *config, const char *dir)
+{
+    char *data = config->in_memory ? NULL : disk_real_path(config->log_dir);
+    char *real = data ? disk_real_path(dir) : NULL;
+    bool inside = real && disk_path_is_in(real, data);
+    mem_free(real);
+    mem_free(data);
+    return inside;
+}
+
 void control_backup(struct control *control, struct control_request *request)
 {
     const char *dir = json_string_value(json_object_get(request->body, "dir"));
@@ -32,7 +45,8 @@ void control_backup(struct control *control, struct control_request *request)
         request->respond(request, 400, control_error("\"dir\" must be an absolute path"));
         return;
     }
-    int status = disk_plain_create(&disk);
+    int status =
+        is_in_data_directory(control->broker->config, dir) ? -EINVAL : disk_plain_create(&disk);
     if (status == 0)
         status = storage_backup(control->broker->storage, disk, dir, backup_ended, request);
     if (status)

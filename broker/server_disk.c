@@ -3,12 +3,12 @@
 
 #include <errno.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "storage/platform/disk_memory.h"
+#include "storage/platform/disk_parents.h"
 
 static int choose_disk(const struct broker_config *config, struct platform *platform)
 {
@@ -30,21 +30,6 @@ static int choose_disk(const struct broker_config *config, struct platform *plat
     return status;
 }
 
-/* Create the parents of the data directory; the storage creates the directory itself. */
-static int make_parents(const char *path)
-{
-    char *copy = mem_strdup(path);
-    int status = 0;
-    for (char *at = copy + 1; !status && (at = strchr(at, '/')); at++) {
-        *at = 0;
-        if (mkdir(copy, 0755) && errno != EEXIST)
-            status = -errno;
-        *at = '/';
-    }
-    mem_free(copy);
-    return status;
-}
-
 /* Refuse a data directory of Apache Kafka, whose files look similar. Otherwise create the parents
  * of the data directory. */
 static int check_dir(const struct broker_config *config, struct platform *platform)
@@ -58,10 +43,21 @@ static int check_dir(const struct broker_config *config, struct platform *platfo
             "%s is a data directory of Apache Kafka; set log.dirs to another one", dir);
         return -EEXIST;
     }
-    int status = make_parents(dir);
+    int status = disk_make_parents(dir);
     if (status)
         platform_log(platform, LOG_ERROR, "data directory %s: %s", dir, c_strerror(-status));
     return status;
+}
+
+/* Sync the directory that really contains a new data directory. The storage syncs the directories
+ * in its path, which are others if the path is a link. */
+static void sync_real_parent(const char *dir, struct disk *disk)
+{
+    char *format = mem_printf("%s/millrace.format", dir), *parent = mem_printf("%s/..", dir);
+    if (access(format, F_OK) < 0)
+        (void)disk->table->sync_dir(disk, parent); /* `dir` may not exist yet */
+    mem_free(parent);
+    mem_free(format);
 }
 
 int server_disk_open(const struct broker_config *config, struct platform *platform)
@@ -69,5 +65,9 @@ int server_disk_open(const struct broker_config *config, struct platform *platfo
     if (config->in_memory)
         return disk_memory_create(&platform->disk, (uint64_t)config->memory_data_limit);
     int status = check_dir(config, platform);
-    return status ? status : choose_disk(config, platform);
+    if (!status)
+        status = choose_disk(config, platform);
+    if (!status)
+        sync_real_parent(config->log_dir, platform->disk);
+    return status;
 }

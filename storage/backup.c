@@ -18,6 +18,7 @@
 
 #include "protocol/base/mem.h"
 #include "storage/listing.h"
+#include "storage/platform/disk_parents.h"
 #include "storage/storage_internal.h"
 
 enum { CHUNK_SIZE = 1 << 20 };
@@ -162,11 +163,7 @@ static int copy_state(struct backup *backup)
 /* Sync the directory of the backup, and the one that contains it. */
 static int sync_directories(const struct backup *backup)
 {
-    const char *slash = strrchr(backup->dir, '/');
-    char *parent = !slash ? mem_strdup(".")
-                   : slash == backup->dir
-                       ? mem_strdup("/")
-                       : mem_printf("%.*s", (int)(slash - backup->dir), backup->dir);
+    char *parent = mem_printf("%s/..", backup->dir);
     int status = backup->to->table->sync_dir(backup->to, backup->dir);
     if (status == 0)
         status = backup->to->table->sync_dir(backup->to, parent);
@@ -270,8 +267,7 @@ bool backup_holds_files(const struct storage *storage)
 int storage_backup(struct storage *storage, struct disk *to, const char *dir,
     void (*done)(void *context, int status), void *context)
 {
-    size_t len = strlen(storage->dir);
-    bool inside = strncmp(dir, storage->dir, len) == 0 && (!dir[len] || dir[len] == '/');
+    bool inside = disk_path_is_in(dir, storage->dir);
     int status = storage->failed || storage_is_closing(storage) ? -ESHUTDOWN
                  : storage->backup                              ? -EBUSY
                  : inside                                       ? -EINVAL

@@ -10,8 +10,10 @@
  *   SAVE       sync the data directory if it has new entries, then write the checkpoint file, in a
  *              worker job
  *
- * A failed sync stops all writes. If the disk is full, the checkpoint is abandoned and another one
- * starts a second later. Until then the write-ahead log keeps its records.
+ * A failed sync of a file stops all writes. A failed syncfs does not, because it also reports the
+ * errors of other programs: then each segment is synced, which reports only its own errors. If the
+ * disk is full, the checkpoint is abandoned and another one starts a second later. Until then the
+ * write-ahead log keeps its records.
  *
  * The body of a checkpoint file:
  *   next log id u32
@@ -299,15 +301,23 @@ static bool sync_job_start(struct storage *storage)
     return true;
 }
 
-/* Syncs the whole file system, which writes all files at once. Where syncfs does not report all
- * errors (disk_table.sync_all_id), each file is synced afterwards, too. */
+/* A segment for which a successful syncfs is enough. Its file stays open until the end of the
+ * syncfs, so that it can still report its errors. */
+struct taken_segment {
+    struct segment *segment;
+    bool name_dirty;
+};
+
+/* Syncs the whole file system, which writes all files at once. Where that is not as good as a sync
+ * of each file (disk_table.sync_all_id), each file is synced afterwards, too. */
 struct syncfs_job {
     struct work_job work;
     struct storage *storage;
     struct disk *disk;
     struct disk_file *file;
-    uint64_t id; /* disk_table.sync_all_id of `file` */
-    int status;
+    struct taken_segment *taken;
+    size_t taken_count, taken_capacity;
+    int status, flush_status;
 };
 
 static void syncfs_run(struct work_job *work)
@@ -315,43 +325,82 @@ static void syncfs_run(struct work_job *work)
     struct syncfs_job *job = container_of(work, struct syncfs_job, work);
     job->status = DURABILITY_RULE(SYNC_ALL) ? job->disk->table->sync_all(job->file) : 0;
     /* ext4 without a journal writes metadata after syncfs has flushed the cache of the device. */
-    if (job->status == 0 && job->id)
-        job->status = job->disk->table->sync(job->file);
+    if (job->status == 0 && job->taken_count)
+        job->flush_status = job->disk->table->sync(job->file);
 }
 
 static void syncfs_job_free(struct checkpoint *checkpoint)
 {
-    mem_free(checkpoint->syncfs_job);
+    struct syncfs_job *job = checkpoint->syncfs_job;
+    if (!job)
+        return;
+    for (size_t i = 0; i < job->taken_count; i++) {
+        struct segment *segment = job->taken[i].segment;
+        segment->users--;
+        log_release(segment->log);
+        log_release_segment(segment);
+    }
+    mem_free(job->taken);
+    mem_free(job);
     checkpoint->syncfs_job = NULL;
+}
+
+/* Queue the taken segments for syncs of their own. Later checkpoints take none: syncfs reports an
+ * error only once, and this one may belong to a segment that was written meanwhile. */
+static void syncfs_failed(const struct syncfs_job *job)
+{
+    struct storage *storage = job->storage;
+    if (!storage->checkpoint.syncfs_failed)
+        platform_log(storage->platform, LOG_WARNING,
+            "a write to the file system of %s has failed (%s), possibly that of another program: "
+            "checkpoints now sync each file",
+            storage->dir, strerrordesc_np(-job->status));
+    storage->checkpoint.syncfs_failed = true;
+    for (size_t i = 0; i < job->taken_count; i++) {
+        struct segment *segment = job->taken[i].segment;
+        if (segment->dropped)
+            continue;
+        segment->name_dirty |= job->taken[i].name_dirty;
+        list_remove(&segment->dirty);
+        list_append(&storage->checkpoint.todo, &segment->dirty);
+    }
 }
 
 static void syncfs_done(struct work_job *work)
 {
     struct syncfs_job *job = container_of(work, struct syncfs_job, work);
     struct storage *storage = job->storage;
-    int status = job->status;
+    int flush_status = job->flush_status;
+    if (job->status < 0)
+        syncfs_failed(job);
     syncfs_job_free(&storage->checkpoint);
-    if (status < 0) {
-        storage_fail(storage, status, "syncing the file system");
+    if (flush_status < 0) {
+        storage_fail(storage, flush_status, "syncing the file system");
         return;
     }
     file_cache_evict(&storage->file_cache);
     checkpoint_step(storage);
+    removals_step(storage);
     storage_close_step(storage);
 }
 
 /* Mark the segments as clean for which the syncfs is enough. Do this before it starts, so that a
  * write during the syncfs marks its segment as dirty again. The directory of a log can be a link to
  * another file system. */
-static void syncfs_take_segments(struct storage *storage, uint64_t id)
+static void syncfs_take_segments(struct syncfs_job *job, uint64_t id)
 {
+    struct storage *storage = job->storage;
     list_foreach_safe (node, following, &storage->checkpoint.todo) {
         struct segment *segment = list_entry(node, struct segment, dirty);
         if (!segment->file || segment_has_spare_blocks(segment) ||
             storage->disk->sync_all_id(segment->file) != id)
             continue;
+        mem_grow(job->taken, &job->taken_capacity, job->taken_count + 1);
+        job->taken[job->taken_count++] = (struct taken_segment){ segment, segment->name_dirty };
         list_remove(node);
         segment->name_dirty = false;
+        segment->users++;
+        log_hold(segment->log);
     }
 }
 
@@ -366,9 +415,9 @@ static void syncfs_start(struct storage *storage)
     job->work.run = syncfs_run;
     job->work.done = syncfs_done;
     storage->checkpoint.syncfs_job = job;
-    job->id = storage->disk->sync_all_id ? storage->disk->sync_all_id(job->file) : 0;
-    if (job->id)
-        syncfs_take_segments(storage, job->id);
+    uint64_t id = storage->disk->sync_all_id ? storage->disk->sync_all_id(job->file) : 0;
+    if (id && !storage->checkpoint.syncfs_failed)
+        syncfs_take_segments(job, id);
     work_submit(storage->platform->work, &job->work);
 }
 

@@ -46,6 +46,7 @@ struct checkpoint {
     uint32_t job_count;
     struct save_job *save_job;
     struct syncfs_job *syncfs_job; /* the running syncfs, or NULL */
+    bool syncfs_failed; /* since the start; a syncfs no longer replaces the syncs of files */
     struct timer timer;
 };
 

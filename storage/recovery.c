@@ -34,6 +34,7 @@
 #include "storage/checkpoint_file.h"
 #include "storage/listing.h"
 #include "storage/loss_report.h"
+#include "storage/platform/disk_parents.h"
 #include "storage/platform/disk_rewrite.h"
 #include "storage/reserve.h"
 #include "storage/resize.h"
@@ -80,25 +81,6 @@ static char *recovery_path(const struct storage *storage, const char *name)
     return mem_printf("%s/%s", storage->dir, name);
 }
 
-/* Shorten `path` to its parent directory. Return false if `path` is "/" or ".", where the search
- * for parents ends. */
-static bool path_to_parent(char *path)
-{
-    if (strcmp(path, "/") == 0 || strcmp(path, ".") == 0)
-        return false;
-    size_t len = strlen(path);
-    while (len > 1 && path[len - 1] == '/')
-        len--;
-    while (len > 0 && path[len - 1] != '/')
-        len--;
-    while (len > 1 && path[len - 1] == '/')
-        len--;
-    if (len == 0)
-        path[len++] = '.';
-    path[len] = '\0';
-    return true;
-}
-
 static int directory_make(struct storage *storage)
 {
     struct disk *disk = storage->platform->disk;
@@ -108,22 +90,6 @@ static int directory_make(struct storage *storage)
     if (status < 0)
         platform_log(storage->platform, LOG_ERROR, "can't make the data directory %s: %s",
             storage->dir, c_strerror(-status));
-    return status;
-}
-
-/* Sync all parent directories, because they may be new, too. If one can't be opened or synced, sync
- * the whole file system instead. */
-static int parents_sync(struct storage *storage)
-{
-    struct disk *disk = storage->platform->disk;
-    char *path = mem_strdup(storage->dir);
-    int status = 0;
-    while (status == 0 && DURABILITY_RULE(PARENT_SYNC) && path_to_parent(path)) {
-        status = disk->table->sync_dir(disk, path);
-        if (status == -EACCES || status == -EINVAL)
-            status = disk->table->sync_all(storage->lock);
-    }
-    mem_free(path);
     return status;
 }
 
@@ -227,7 +193,8 @@ static int directory_create(struct recovery *recovery)
     int status = directory_is_usable(recovery);
     if (status < 0)
         return status;
-    status = parents_sync(storage);
+    if (DURABILITY_RULE(PARENT_SYNC))
+        status = disk_sync_parents(disk, storage->dir, storage->lock);
     if (status < 0)
         return status;
     char *wal = recovery_path(storage, "wal");

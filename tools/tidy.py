@@ -100,7 +100,7 @@ EXEMPT = {
     ("calls", "broker/daemon.c"): "the process of `millrace serve`: its environment and its end",
     ("calls", "broker/server.c"): "makes the first random number",
     ("calls", "broker/setup/setup_files.c"): "files that exist before the storage has opened its disk",
-    ("calls", "broker/server_disk.c"): "creates the parents of the data directory",
+    ("calls", "storage/platform/disk_parents.c"): "creates the parents of the data directory",
     ("calls", "processors/sql/adhoc/text_rows.c"): "files that a query names; the client reads them without a disk",
     ("calls", "processors/plugin/plugin.c"): "files that dlopen must see, tried in a child that may crash",
     ("calls", "processors/isolation/sandbox.c"): "writes a file in /proc; ends a worker process",

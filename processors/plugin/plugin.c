@@ -192,10 +192,15 @@ static int plugin_sync_directory(const char *path)
 }
 
 /* Rename the new file to its final name, under which it is found after a restart, and sync the
- * directory, so that the new name is durable. */
+ * directory and its parent, so that the new name is durable even in a new directory. */
 static int plugin_rename_draft(const char *draft, const char *path, const char *dir)
 {
-    return rename(draft, path) < 0 ? -errno : plugin_sync_directory(dir);
+    char *parent = mem_printf("%s/..", dir);
+    int r = rename(draft, path) < 0 ? -errno : plugin_sync_directory(dir);
+    if (r == 0)
+        r = plugin_sync_directory(parent);
+    mem_free(parent);
+    return r;
 }
 
 /* Return whether the file `path` exists and has exactly this content. */

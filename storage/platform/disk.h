@@ -99,7 +99,7 @@ struct disk_table {
     int (*sync_dir)(struct disk *disk, const char *path);
     /* Like syncfs: syncs the whole file system that contains the file, with all directories. Also
      * returns an error if a page of this file system could not be written since the file was
-     * opened. */
+     * opened, even a page of another program. */
     int (*sync_all)(struct disk_file *file);
     /* Returns an id of the file system of a DISK_WRITE file if sync_all, followed by the sync of
      * one file, is there as good as a sync of every file and directory, including the report of
@@ -112,8 +112,8 @@ struct disk_table {
      * the lock. Tries for a second, because a killed process keeps its lock until its last write
      * has ended. */
     int (*lock)(struct disk_file *file);
-    /* Returns true if I/O uses the page cache: the file was opened without DISK_DIRECT, or its file
-     * system does not support direct I/O. */
+    /* Returns true if I/O may use a page cache: the file was opened without DISK_DIRECT, or its
+     * file system does not support direct I/O, or it may be a share. */
     bool (*is_buffered)(struct disk_file *file);
     /* Returns an id of the running kernel and the device under the file, or 0 if unknown. If two
      * processes get the same id, the machine did not crash in between, so the second process sees

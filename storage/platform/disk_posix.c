@@ -4,8 +4,8 @@
  *
  * If a file system does not support O_DIRECT, the file uses the page cache instead. Some file
  * systems refuse the flag at open (-EINVAL: some tmpfs, overlay and network file systems). Others
- * accept the flag, but refuse the first read or write. Durable writes are durable in both cases,
- * because they use RWF_DSYNC.
+ * accept the flag, but refuse the first read or write. A durable write does not depend on
+ * O_DIRECT: it uses RWF_DSYNC where that is known to work (disk_medium.h), and else fdatasync.
  */
 #include "storage/platform/disk_posix.h"
 
@@ -14,7 +14,6 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <linux/fs.h>
-#include <linux/magic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -22,9 +21,7 @@
 #include <sys/ioctl.h>
 #include <sys/sendfile.h>
 #include <sys/stat.h>
-#include <sys/statfs.h>
 #include <sys/statvfs.h>
-#include <sys/utsname.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -49,24 +46,6 @@ static void disable_copy_on_write(int fd)
         flags |= FS_NOCOW_FL;
         (void)ioctl(fd, FS_IOC_SETFLAGS, &flags);
     }
-}
-
-/* Returns the value for disk_table.sync_all_id. syncfs reports errors of data since Linux 5.8, and
- * those of the file system's own metadata since 5.17. Some file systems lose errors even then: for
- * example, overlayfs does not report those of the file system below. */
-static uint64_t find_sync_all_id(int fd)
-{
-    struct utsname kernel;
-    struct statfs system;
-    struct stat info;
-    char *dot;
-    if (uname(&kernel) < 0 || fstatfs(fd, &system) < 0 || fstat(fd, &info) < 0)
-        return 0;
-    long major = strtol(kernel.release, &dot, 10);
-    long minor = *dot == '.' ? strtol(dot + 1, NULL, 10) : 0;
-    bool recent = major > 5 || (major == 5 && minor >= 17);
-    bool known = system.f_type == EXT4_SUPER_MAGIC || system.f_type == XFS_SUPER_MAGIC;
-    return recent && known ? info.st_dev : 0;
 }
 
 int disk_posix_open(struct disk *disk, const char *path, int flags, struct disk_file **ret_file)
@@ -95,7 +74,8 @@ int disk_posix_open(struct disk *disk, const char *path, int flags, struct disk_
     struct disk_file *file = mem_zalloc(1, sizeof(*file));
     file->disk = disk;
     file->fd = fd;
-    file->sync_all_id = flags & DISK_WRITE ? find_sync_all_id(fd) : 0;
+    if (flags & (DISK_WRITE | DISK_DIRECT))
+        file->medium = disk_medium_of(fd);
     atomic_init(&file->direct, direct);
     *ret_file = file;
     return 0;
@@ -326,7 +306,7 @@ int disk_posix_sync_all(struct disk_file *file)
 
 uint64_t disk_posix_sync_all_id(struct disk_file *file)
 {
-    return file->sync_all_id;
+    return file->medium.sync_all_id;
 }
 
 int disk_posix_rename(struct disk *disk, const char *from, const char *to)
@@ -369,7 +349,8 @@ int disk_posix_lock(struct disk_file *file)
 
 bool disk_posix_is_buffered(struct disk_file *file)
 {
-    return !atomic_load_explicit(&file->direct, memory_order_relaxed);
+    /* On a share, O_DIRECT bypasses only this machine's page cache, not that of the server. */
+    return !file->medium.local || !atomic_load_explicit(&file->direct, memory_order_relaxed);
 }
 
 int disk_posix_descriptor(struct disk_file *file)
@@ -379,12 +360,13 @@ int disk_posix_descriptor(struct disk_file *file)
 
 static int disk_write_durable(struct disk_file *file, uint64_t position, struct iovec iov)
 {
-    struct iovec copy = iov;
-    int status = disk_write_all(file, position, &copy, 1, RWF_DSYNC);
-    if (status != -EOPNOTSUPP && status != -ENOSYS)
-        return status;
-    /* The file system does not support RWF_DSYNC, so write first and then sync. */
-    status = disk_write_all(file, position, &iov, 1, 0);
+    if (file->medium.local) {
+        struct iovec copy = iov;
+        int status = disk_write_all(file, position, &copy, 1, RWF_DSYNC);
+        if (status != -EOPNOTSUPP && status != -ENOSYS)
+            return status;
+    }
+    int status = disk_write_all(file, position, &iov, 1, 0);
     return status < 0 ? status : disk_posix_sync(file);
 }
 

@@ -11,13 +11,14 @@
 #include <stdatomic.h>
 
 #include "storage/platform/disk.h"
+#include "storage/platform/disk_medium.h"
 
 struct disk_file {
     struct disk *disk; /* must be the first member: see disk.h */
     int fd;
     atomic_bool direct; /* the file uses O_DIRECT; disk_posix_disable_direct clears this */
     bool locked;
-    uint64_t sync_all_id;
+    struct disk_medium medium; /* zeroed for a file that is only read */
 };
 
 int disk_posix_open(struct disk *disk, const char *path, int flags, struct disk_file **ret_file);

@@ -7,8 +7,8 @@
  * succeed, but the disk still has the old data. The broker stops after such an error. Without a
  * rewrite, the next start would read the new data from the page cache, rely on it, and lose it in a
  * power cut. A program can't find out which pages are affected. So a start rewrites the files that
- * it relies on and syncs them. Only buffered files need this, because direct reads get the data
- * from the device.
+ * it relies on and syncs them. Only buffered files need this (disk_table.is_buffered): direct
+ * reads of a local file system get the data from the device.
  *
  * The same bytes are written to the same position, so a crash during the rewrite does no harm.
  */

@@ -5,7 +5,8 @@
  *   submit   operation → waiting
  *   flush    waiting → submission queue → kernel, with one system call. Operations that do not
  *            fit stay in `waiting`.
- *   poll     completion → done callback, or → waiting again after a short write or EINTR
+ *   poll     completion → done callback, or → waiting again after a short write or EINTR, or for
+ *            the sync that ends a durable write where RWF_DSYNC is not trusted (disk_medium.h)
  *
  * The kernel signals completions through an eventfd.
  *
@@ -62,15 +63,23 @@ static void uring_submit(struct disk *disk, struct disk_op *op)
     list_append(&uring->waiting, &op->link);
 }
 
+/* Returns true if the next step of the operation is an fdatasync. */
+static bool uring_sync_is_next(const struct disk_op *op)
+{
+    return op->kind == DISK_OP_SYNC ||
+           (op->kind == DISK_OP_WRITE_DURABLE && !op->file->medium.local &&
+               (size_t)op->status == op->len);
+}
+
 static void uring_prepare(struct io_uring_sqe *sqe, struct disk_op *op)
 {
-    if (op->kind == DISK_OP_SYNC) {
+    if (uring_sync_is_next(op)) {
         io_uring_prep_fsync(sqe, op->file->fd, IORING_FSYNC_DATASYNC);
     } else {
         size_t from = (size_t)op->status;
         io_uring_prep_write(sqe, op->file->fd, (const uint8_t *)op->data + from,
             (unsigned)(op->len - from), op->position + from);
-        sqe->rw_flags = op->kind == DISK_OP_WRITE_DURABLE ? RWF_DSYNC : 0;
+        sqe->rw_flags = op->kind == DISK_OP_WRITE_DURABLE && op->file->medium.local ? RWF_DSYNC : 0;
     }
     io_uring_sqe_set_data(sqe, op);
 }
@@ -101,7 +110,7 @@ static void uring_flush(struct disk *disk)
  * Otherwise *ret_status is the status of the operation. */
 static bool uring_is_unfinished(struct disk_op *op, int result, int *ret_status)
 {
-    if (op->kind == DISK_OP_SYNC) {
+    if (uring_sync_is_next(op)) {
         *ret_status = result;
         return false; /* a failed sync must not be repeated */
     }
@@ -112,7 +121,7 @@ static bool uring_is_unfinished(struct disk_op *op, int result, int *ret_status)
     op->status += result;
     /* Fail if the kernel wrote nothing: otherwise the write could be repeated forever. */
     *ret_status = result == 0 && op->len > 0 ? -EIO : 0;
-    return result > 0 && (size_t)op->status < op->len;
+    return result > 0 && ((size_t)op->status < op->len || uring_sync_is_next(op));
 }
 
 static void uring_poll(struct disk *disk)

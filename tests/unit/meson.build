@@ -18,7 +18,8 @@ endif
 # Criterion program (tests/test.h). Run one with `meson test -C build arena`, or by hand with
 # `build/tests/unit/test_arena --verbose`.
 wrapped_dep = declare_dependency(link_args: ['-Wl,--wrap=pwritev64v2', '-Wl,--wrap=preadv64v2',
-  '-Wl,--wrap=open64', '-Wl,--wrap=io_uring_submit', '-Wl,--wrap=io_uring_queue_init_params'])
+  '-Wl,--wrap=open64', '-Wl,--wrap=io_uring_submit', '-Wl,--wrap=io_uring_queue_init_params',
+  '-Wl,--wrap=fstatfs64', '-Wl,--wrap=fdatasync'])
 # Counts the memory that is allocated: broker/heap_test.h
 heap_dep = declare_dependency(sources: files('broker/heap_test.c'), dependencies: dependency('libcrypto'),
   link_args: ['-Wl,--wrap=malloc', '-Wl,--wrap=calloc', '-Wl,--wrap=realloc', '-Wl,--wrap=free'])

@@ -10,14 +10,19 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <liburing.h>
+#include <linux/magic.h>
 #include <poll.h>
+#include <stdalign.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include "protocol/base/mem.h"
 #include "protocol/base/random.h"
+#include "storage/platform/disk_medium.h"
 #include "storage/platform/disk_memory.h"
 #include "tests/sim/machine/sim.h"
 #include "tests/test.h"
@@ -27,15 +32,17 @@ enum { BLOCK = DISK_ALIGNMENT };
 /* ---- wrapped calls ---- */
 
 static struct {
-    bool short_transfers; /* calls transfer about half of the requested length */
-    unsigned interrupts;  /* number of calls that fail with EINTR before the others succeed */
-    bool no_direct_open;  /* open with O_DIRECT fails with EINVAL */
-    bool no_direct_io;    /* I/O on a file with O_DIRECT fails with EINVAL */
-    bool no_dsync;        /* RWF_DSYNC is not supported */
-    bool nowait_ends;     /* every read with RWF_NOWAIT returns 0, as Linux 5.9 and 5.10 can do */
-    unsigned no_setup;    /* io_uring_setup with any of these flags fails with EINVAL */
-    int setup_error;      /* io_uring_setup fails with this error */
-    unsigned calls, refused;
+    bool short_transfers;   /* calls transfer about half of the requested length */
+    unsigned interrupts;    /* number of calls that fail with EINTR before the others succeed */
+    bool no_direct_open;    /* open with O_DIRECT fails with EINVAL */
+    bool no_direct_io;      /* I/O on a file with O_DIRECT fails with EINVAL */
+    bool no_dsync;          /* RWF_DSYNC is not supported */
+    bool nowait_ends;       /* every read with RWF_NOWAIT returns 0, as Linux 5.9 and 5.10 can do */
+    unsigned no_setup;      /* io_uring_setup with any of these flags fails with EINVAL */
+    int setup_error;        /* io_uring_setup fails with this error */
+    uint32_t reported_type; /* fstatfs reports this type of file system; 0: the real one */
+    bool sync_fails;
+    unsigned calls, refused, syncs, dsync_writes;
 } faults;
 
 ssize_t __real_pwritev64v2(int fd, const struct iovec *iov, int count, off_t at, int flags);
@@ -50,6 +57,25 @@ int __real_io_uring_queue_init_params(
     unsigned entries, struct io_uring *ring, struct io_uring_params *params);
 int __wrap_io_uring_queue_init_params(
     unsigned entries, struct io_uring *ring, struct io_uring_params *params);
+
+int __real_fstatfs64(int fd, struct statfs *info);
+int __wrap_fstatfs64(int fd, struct statfs *info);
+int __real_fdatasync(int fd);
+int __wrap_fdatasync(int fd);
+
+int __wrap_fstatfs64(int fd, struct statfs *info)
+{
+    int result = __real_fstatfs64(fd, info);
+    if (faults.reported_type)
+        info->f_type = faults.reported_type;
+    return result;
+}
+
+int __wrap_fdatasync(int fd)
+{
+    faults.syncs++;
+    return __real_fdatasync(faults.sync_fails ? -1 : fd);
+}
 
 int __wrap_io_uring_queue_init_params(
     unsigned entries, struct io_uring *ring, struct io_uring_params *params)
@@ -67,6 +93,7 @@ int __wrap_io_uring_queue_init_params(
 static int refuse(int fd, int flags)
 {
     faults.calls++;
+    faults.dsync_writes += (flags & RWF_DSYNC) != 0;
     int error = 0;
     if (faults.interrupts > 0) {
         faults.interrupts--;
@@ -128,6 +155,10 @@ int __wrap_io_uring_submit(struct io_uring *ring)
     for (unsigned i = sq->sqe_head; i != sq->sqe_tail; i++) {
         struct io_uring_sqe *sqe = &sq->sqes[i & *sq->kring_mask];
         faults.calls++;
+        faults.syncs += sqe->opcode == IORING_OP_FSYNC;
+        faults.dsync_writes += sqe->opcode == IORING_OP_WRITE && (sqe->rw_flags & RWF_DSYNC);
+        if (sqe->opcode == IORING_OP_FSYNC && faults.sync_fails)
+            sqe->fd = -1;
         if (sqe->opcode == IORING_OP_WRITE && faults.short_transfers && sqe->len > 1)
             sqe->len = (sqe->len + 1) / 2;
     }
@@ -649,7 +680,64 @@ TEST(disk, without_rwf_dsync_a_durable_write_is_a_write_and_a_sync)
 {
     faults.no_dsync = true;
     on_plain(writes_and_syncs, ".");
-    cr_assert_geq(faults.refused, 1);
+    cr_assert_eq(faults.refused, faults.dsync_writes);
+    cr_assert_eq(faults.syncs, 2);
+}
+
+static void takes_no_shortcut(struct variant *variant)
+{
+    static alignas(BLOCK) const uint8_t data[2 * BLOCK] = { 1 };
+    const struct disk_table *disk = variant->disk->table;
+    struct disk_file *file = must_open(variant, "f", DISK_WRITE | DISK_CREATE | DISK_DIRECT);
+    cr_assert_eq(disk->sync_all_id(file), 0);
+    cr_assert(disk->is_buffered(file));
+    for (int round = 0; round < 3; round++) {
+        faults.syncs = 0;
+        faults.short_transfers = round == 1;
+        faults.sync_fails = round == 2;
+        struct async write =
+            async_make(variant, file, DISK_OP_WRITE_DURABLE, 0, data, sizeof(data));
+        cr_assert_eq(async_run(&write), faults.sync_fails ? -EBADF : 0, "%s", variant->name);
+        cr_assert_eq(faults.syncs, 1, "%s: %u syncs", variant->name, faults.syncs);
+        must_hold(variant, file, 0, data, sizeof(data));
+    }
+    cr_assert_eq(faults.dsync_writes, 0);
+    disk->close(file);
+    cr_assert_eq(variant_remove(variant, "f"), 0);
+}
+
+/* Like a 9p share, tmpfs has no block device. */
+TEST(disk, a_share_that_reports_a_local_type_gets_fdatasync)
+{
+    static const uint32_t types[] = { EXT4_SUPER_MAGIC, XFS_SUPER_MAGIC, BTRFS_SUPER_MAGIC, 0 };
+    for (size_t i = 0; i < ARRAY_COUNT(types); i++) {
+        faults.reported_type = types[i];
+        on_plain(takes_no_shortcut, "/dev/shm");
+        on_uring(takes_no_shortcut, "/dev/shm");
+    }
+}
+
+static void durable_write_is_one_call_if_local(struct variant *variant)
+{
+    struct stat info;
+    struct disk_file *file = must_open(variant, "f", DISK_WRITE | DISK_CREATE);
+    int fd = variant->disk->table->descriptor(file);
+    cr_assert_eq(fstat(fd, &info), 0);
+    bool local = disk_medium_of(fd).local;
+    cr_assert_eq(local, major(info.st_dev) != 0);
+    faults.syncs = faults.dsync_writes = 0;
+    struct async write = async_make(variant, file, DISK_OP_WRITE_DURABLE, 0, "text", 4);
+    cr_assert_eq(async_run(&write), 0);
+    cr_assert_eq(faults.dsync_writes, local);
+    cr_assert_eq(faults.syncs, !local);
+    variant->disk->table->close(file);
+    cr_assert_eq(variant_remove(variant, "f"), 0);
+}
+
+TEST(disk, ext4_on_a_block_device_gets_rwf_dsync)
+{
+    faults.reported_type = EXT4_SUPER_MAGIC;
+    on_real_sides(durable_write_is_one_call_if_local);
 }
 
 TEST(disk, older_kernels_get_fewer_setup_flags)

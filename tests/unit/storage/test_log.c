@@ -244,6 +244,56 @@ TEST(log, an_exact_syncfs_replaces_the_syncs_of_its_file_system)
     storage_test_end(&test);
 }
 
+static void append_to_all(struct storage_test *test, struct topic *topic)
+{
+    for (int32_t i = 0; i < topic->log_count; i++)
+        cr_assert_eq(storage_test_append(test, topic->logs[i], 1, 1), 0);
+    write_back(test);
+}
+
+/* Let a syncfs fail, and also the syncs of `path` unless it is NULL. */
+static struct topic *fail_syncfs(struct storage_test *test, const char *path)
+{
+    storage_test_begin(test);
+    test->platform.exact_sync_all_except = "nowhere";
+    struct topic *topic = storage_test_create(test, "t", 40, NULL, NULL);
+    append_to_all(test, topic);
+    test->platform.faults[CALL_SYNC_ALL] = (struct disk_fault){ -EIO, NULL, 0 };
+    test->platform.faults[CALL_SYNC] = (struct disk_fault){ path ? -EIO : 0, path, 0 };
+    test->platform.calls[CALL_SYNC] = 0;
+    storage_test_pass(test, 31000);
+    cr_assert_eq(test->platform.calls[CALL_SYNC_ALL], 1);
+    return topic;
+}
+
+TEST(log, after_the_error_of_another_program_each_file_is_synced)
+{
+    struct storage_test test;
+    struct topic *topic = fail_syncfs(&test, NULL);
+    cr_assert_eq(test.failed, 0);
+    cr_assert_eq(storage_stats(test.storage).checkpoints, 1);
+    cr_assert_geq(test.platform.calls[CALL_SYNC], 2 * 40, "each file and its directory");
+    cr_assert(platform_test_said(&test.platform, "possibly that of another program"));
+    /* That syncfs may have consumed the error of a later write, so the next one proves nothing. */
+    append_to_all(&test, topic);
+    test.platform.faults[CALL_SYNC_ALL].status = 0;
+    test.platform.faults[CALL_SYNC] = (struct disk_fault){ -EIO, "/t-8/", 0 };
+    storage_test_pass(&test, 31000);
+    cr_assert_eq(test.failed, -EIO);
+    storage_test_crash(&test);
+    storage_test_end(&test);
+}
+
+TEST(log, an_error_of_a_segment_behind_a_failed_syncfs_stops_all_writes)
+{
+    struct storage_test test;
+    (void)fail_syncfs(&test, "/t-8/");
+    cr_assert_eq(test.failed, -EIO);
+    cr_assert_eq(storage_stats(test.storage).checkpoints, 0);
+    storage_test_crash(&test);
+    storage_test_end(&test);
+}
+
 static size_t read_len(
     struct storage_test *test, struct log *log, int64_t offset, size_t max, bool at_least_one)
 {

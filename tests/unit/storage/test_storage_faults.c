@@ -240,7 +240,6 @@ static void fails_stop(enum disk_call call, int status, const char *path, int64_
 {
     struct storage_test test;
     storage_test_setup(&test);
-    test.config.sync_files_max = call == CALL_SYNC_ALL ? 0 : 32;
     storage_test_open(&test);
     struct log *log = storage_test_topic(&test, "t", 1);
     cr_assert_eq(storage_test_append(&test, log, 10, -1), 0);
@@ -274,7 +273,6 @@ TEST(faults, a_failed_write_or_sync_stops_all_writes)
     fails_stop(CALL_WRITE, -EIO, ".log", 1200, -EIO);
     fails_stop(CALL_OPEN, -EACCES, ".log", 1200, -EACCES);
     fails_stop(CALL_SYNC, -EIO, "t-0", 31000, -EIO);
-    fails_stop(CALL_SYNC_ALL, -EIO, "lock", 31000, -EIO);
     fails_stop(CALL_SYNC, -ENOSPC, "meta.", 31000, -EIO); /* a failed sync is never repeated */
 }
 
