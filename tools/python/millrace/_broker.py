@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+import collections
+import contextlib
 import ctypes
+import functools
 import json
 import os
 import threading
 import time
 import weakref
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from types import TracebackType
 from typing import Any, Optional
 
@@ -32,35 +35,58 @@ def _dotted(settings: Mapping[str, object]) -> dict[str, object]:
 
 
 class _Use:
-    """Counts the calls that use a broker, because no call may begin while the broker is freed."""
+    """A broker of C, as an argument of its functions. No call may begin while it is freed, so the calls are counted.
 
-    def __init__(self) -> None:
-        self._changed = threading.Condition()
-        self._count = 0
+    A handler of a signal can run between any two steps of its thread, and raise an exception or close the broker. So
+    `close` does not wait for calls of its own thread; ctypes refuses them when _as_parameter_ is gone.
+    """
+
+    def __init__(self, pointer: Optional[int]) -> None:
+        self._as_parameter_ = pointer
+        self._lock = threading.RLock()
+        self._changed = threading.Condition(self._lock)
+        self._calls: collections.Counter[int] = collections.Counter()  # for each thread
         self._refused = False
         self._process = os.getpid()
 
-    def __enter__(self) -> None:
-        with self._changed:
+    @contextlib.contextmanager
+    def counted(self) -> Iterator[None]:
+        thread = threading.get_ident()
+        with self._lock:
             if self._refused:
                 raise _library.Error("the broker is closed", _library.Code.CLOSED)
-            self._count += 1
+            self._calls[thread] += 1
+        try:
+            yield
+        except ctypes.ArgumentError:
+            if self._refused:
+                raise _library.Error("the broker is closed", _library.Code.CLOSED) from None
+            raise
+        finally:
+            with self._lock:
+                self._calls[thread] -= 1
+                if not self._calls[thread]:
+                    del self._calls[thread]
+                self._changed.notify_all()
 
-    def __exit__(self, *_: object) -> None:
-        with self._changed:
-            self._count -= 1
-            self._changed.notify_all()
+    def call(self, name: str, *arguments: Any) -> int:
+        with self.counted():
+            return _library.call(name, *arguments)
 
-    def refuse(self) -> bool:
-        """Refuse further calls. Return whether this is the first time."""
-        with self._changed:
-            first, self._refused = not self._refused, True
-            return first
+    def end(self) -> Optional[int]:
+        """Stop the broker, and wait for the calls that have begun. Return the pointer, but only once."""
+        own = {threading.get_ident()}
+        with self._lock:
+            if not self._refused:
+                self._refused = True
+                _library.library.millrace_stop(self)
+            # In a forked process the other threads do not exist.
+            self._changed.wait_for(lambda: self._calls.keys() <= own or self._process != os.getpid())
+            pointer: Optional[int] = vars(self).pop("_as_parameter_", None)
+            return pointer
 
-    def wait(self) -> None:
-        """Wait for the calls that have begun. In a forked process their threads do not exist."""
-        with self._changed:
-            self._changed.wait_for(lambda: self._count == 0 or self._process != os.getpid())
+    def close(self) -> None:
+        _library.library.millrace_close(self.end(), None)
 
 
 class Broker:
@@ -73,7 +99,8 @@ class Broker:
 
     def __init__(self, config: Optional[Mapping[str, object]] = None, *, port: Optional[int] = None,
                  **settings: object) -> None:
-        self._start(_merged({"log.dirs": ":memory:", **_library.program()}, config, port, settings), None)
+        merged = _merged({"log.dirs": ":memory:", **_library.program()}, config, port, settings)
+        _library.interruptible(lambda: self._start(merged, None))
 
     def copy(self, config: Optional[Mapping[str, object]] = None, *, port: Optional[int] = None,
              **settings: object) -> Broker:
@@ -82,12 +109,16 @@ class Broker:
         Both must keep their data in memory. This takes milliseconds, whatever the size of the data.
         """
         other = Broker.__new__(Broker)
-        with self._use:
-            other._start(_merged(self._config, config, port, settings), self._pointer)
+
+        def start() -> None:
+            with self._use.counted():
+                other._start(_merged(self._config, config, port, settings), self._use._as_parameter_)
+
+        _library.interruptible(start)
         return other
 
     def _start(self, config: dict[str, object], copy_of: Optional[int]) -> None:
-        self._use = _Use()
+        self._may_fail = False  # a test has asked for its failure
         if config.get("clock") == "manual":  # a copy continues at the time that pass_time has reached
             config.setdefault("clock.start.ms", time.time_ns() // 1000000)
         self._config = config
@@ -95,13 +126,9 @@ class Broker:
         options = _library.Options(ctypes.sizeof(_library.Options), 0, ctypes.addressof(lines), None,
                                    _library.log_function, None, copy_of)
         _library.call("open", ctypes.byref(pointer), ctypes.byref(options))
-        self._pointer = pointer.value
-        self._free = weakref.finalize(self, _library.library.millrace_close, pointer, None)
+        self._use = _Use(pointer.value)
+        weakref.finalize(self, self._use.close)
         self.address: str = _library.library.millrace_address(pointer).decode()
-
-    def _call(self, name: str, *arguments: Any) -> int:
-        with self._use:
-            return _library.call(name, *arguments)
 
     def send(self, topic: str, value: _records.Data, key: _records.Data = None, headers: _records.Headers = (),
              timestamp: int = _records.NONE, partition: int = _records.NONE) -> None:
@@ -116,10 +143,24 @@ class Broker:
         """
         batch = _records.Batch(records)
         if reader is None:
-            self._call("commit", self._pointer, ctypes.byref(batch.unit(None)), timeout_ms)
+            self._commit(batch.unit(None), timeout_ms)
             return
         with reader._lock:
-            self._call("commit", self._pointer, ctypes.byref(batch.unit(reader._position())), timeout_ms)
+            reader._check_position()
+            with reader._in_use() as pointer:
+                self._commit(batch.unit(pointer), timeout_ms)
+
+    def _commit(self, unit: _library.Unit, timeout_ms: int) -> None:
+        """Commit a unit. With a timeout of 0, millrace_commit waits for space as long as with -1."""
+        for part_ms in _library.timeouts(timeout_ms or -1):
+            try:
+                self._use.call("commit", self._use, ctypes.byref(unit), part_ms)
+                return
+            except _library.Error as error:
+                if error.code != _library.Code.TIME:
+                    raise
+                late = error.args
+        raise _library.Error(*late)
 
     def reader(self, *topics: str, group: Optional[str] = None, timeout_ms: Optional[int] = None,
                config: Optional[Mapping[str, object]] = None, **settings: object) -> Reader:
@@ -141,9 +182,14 @@ class Broker:
 
         The body and the result are what JSON can express. millrace.h lists the requests.
         """
+        return _library.interruptible(functools.partial(self._ask, what, body), daemon=True)
+
+    def _ask(self, what: str, body: object) -> Any:
         answer = ctypes.c_void_p()
-        self._call("ask", self._pointer, what.encode(), None if body is None else json.dumps(body).encode(),
-                   ctypes.byref(answer))
+        self._use.call("ask", self._use, what.encode(), None if body is None else json.dumps(body).encode(),
+                       ctypes.byref(answer))
+        if what == "POST /v1/faults" and isinstance(body, dict) and ("end" in body or body.get("disk") == "broken"):
+            self._may_fail = True
         try:
             text = ctypes.string_at(answer.value) if answer.value else b""
         finally:
@@ -153,16 +199,24 @@ class Broker:
     def pass_time(self, ms: int) -> None:
         """Let time pass in a broker with clock="manual". Everything that is due in this time happens before this
         returns."""
-        self._call("pass", self._pointer, ms)
+        _library.interruptible(lambda: self._pass_time(ms), daemon=True)
+
+    def _pass_time(self, ms: int) -> None:
+        self._use.call("pass", self._use, ms)
         self._config["clock.start.ms"] = int(str(self._config["clock.start.ms"])) + ms
 
     def close(self) -> None:
-        """Stop the broker. Calls of other threads end with Error."""
-        if self._use.refuse():
-            _library.library.millrace_stop(self._pointer)
-            self._use.wait()
-            self._free.detach()
-            _library.call("close", self._pointer)
+        """Stop the broker. Calls of other threads end with Error.
+
+        Raises Error if the broker has failed, unless POST /v1/faults has asked for that.
+        """
+        pointer = self._use.end()
+        try:
+            if pointer:
+                _library.interruptible(lambda: _library.call("close", pointer))
+        except _library.Error as error:
+            if error.code != _library.Code.FAILED or not self._may_fail:
+                raise
 
     def __enter__(self) -> Broker:
         return self

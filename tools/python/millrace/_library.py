@@ -5,12 +5,17 @@ from __future__ import annotations
 import ctypes
 import enum
 import logging
+import math
 import pathlib
-from collections.abc import Iterable, Mapping
-from typing import Any
+import threading
+import time
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from typing import Any, TypeVar
 
 NAME = "libmillrace.so.0"
 LEVELS = {0: logging.ERROR, 1: logging.WARNING, 2: logging.INFO, 3: logging.DEBUG}
+SIGNAL_MS = 50  # how long the main thread waits before Python can run the handlers of signals
+_Result = TypeVar("_Result")
 _logger = logging.getLogger("millrace")
 
 
@@ -104,10 +109,56 @@ log_function = ctypes.cast(_log_callback, ctypes.c_void_p).value
 def call(name: str, *arguments: Any) -> int:
     """Call a function whose last argument is the error. Return its result, or raise Error."""
     error = ErrorStruct()
-    result: int = getattr(library, f"millrace_{name}")(*arguments, ctypes.byref(error))
+    return checked(getattr(library, f"millrace_{name}")(*arguments, ctypes.byref(error)), error)
+
+
+def checked(result: int, error: ErrorStruct) -> int:
+    """Return the result of a function, or raise its error."""
     if result < 0:
         raise Error(error.text.decode(errors="replace"), Code(result), error.kafka, error.system)
     return result
+
+
+def _handles_signals() -> bool:
+    """Return whether this is the thread on which Python runs handlers, which it does only between calls of C."""
+    return threading.current_thread() is threading.main_thread()
+
+
+def timeouts(timeout_ms: int) -> Iterator[int]:
+    """Divide a timeout among several calls, between which Python can handle signals. -1 has no limit."""
+    end, left = time.monotonic() + timeout_ms / 1000, timeout_ms
+    while _handles_signals() and (timeout_ms < 0 or left > SIGNAL_MS):
+        yield SIGNAL_MS
+        left = max(1, math.ceil((end - time.monotonic()) * 1000))
+    yield left
+
+
+def interruptible(work: Callable[[], _Result], daemon: bool = False) -> _Result:
+    """Call a function that has no timeout. If a handler of a signal raises an exception meanwhile, it continues in the
+    background. The program waits for it at its end, unless `daemon` is set."""
+    if not _handles_signals():
+        return work()
+    results: list[_Result] = []
+    errors: list[BaseException] = []
+    running = threading.Lock()
+
+    def run() -> None:
+        try:
+            results.append(work())
+        except BaseException as error:
+            errors.append(error)
+        running.release()
+
+    running.acquire()
+    try:
+        threading.Thread(target=run, name="millrace", daemon=daemon).start()
+    except RuntimeError:  # there are too many threads, or the interpreter is ending
+        return work()
+    while not running.acquire(timeout=SIGNAL_MS / 1000):
+        pass
+    if errors:
+        raise errors.pop()
+    return results[0]
 
 
 def strings(items: Iterable[str]) -> ctypes.Array[ctypes.c_char_p]:

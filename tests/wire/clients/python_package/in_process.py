@@ -5,6 +5,7 @@ HASHTAGS is the shared object of the processor `hashtags`.
 
 import json
 import pathlib
+import signal
 import socket
 import subprocess
 import sys
@@ -149,6 +150,83 @@ def test_close_ends_calls_of_other_threads():
         thread.join()
     assert errors == [millrace.Code.CLOSED] * 2, errors
     expect(millrace.Code.CLOSED, broker.send, "posts", "late")
+
+
+def interrupt(do, *arguments, then=lambda: None):
+    """Call a function, raise KeyboardInterrupt in it by a signal when it is in the package, and expect that."""
+    def handle(number, frame):
+        while frame and frame.f_code.co_name not in ("_fetch", "_commit", "interruptible"):
+            frame = frame.f_back
+        if frame:
+            signal.setitimer(signal.ITIMER_REAL, 0)
+            signal.signal(signal.SIGALRM, signal.SIG_IGN)
+            then()
+            raise KeyboardInterrupt
+
+    signal.signal(signal.SIGALRM, handle)
+    signal.setitimer(signal.ITIMER_REAL, 0.01, 0.01)
+    try:
+        do(*arguments)
+    except KeyboardInterrupt:
+        return
+    raise AssertionError(f"{do} was not interrupted")
+
+
+def fill(broker):
+    while True:
+        broker.send("filler", b"x" * 1000)
+
+
+def test_signals_end_all_waiting():
+    with millrace.Broker(clock="manual") as broker:
+        reader = broker.reader("posts", timeout_ms=-1)
+        interrupt(reader.read)
+        interrupt(list, reader)
+        broker.send("posts", "one")
+        interrupt(reader.take, 2, 3600000)
+        broker.send("posts", "two")
+        assert [record.value for record in reader.take(2)] == [b"one", b"two"]
+        interrupt(broker.pass_time, 10 ** 12)
+    with millrace.Broker() as broker:
+        broker.write([millrace.Record("posts", "{}")] * 2000)
+        interrupt(broker.ask, "POST /v1/sql", {"sql": "SELECT count(*) FROM posts a, posts b, posts c, posts d"})
+        interrupt(fill, broker)
+
+
+def test_a_signal_during_a_read_loses_no_records():
+    with millrace.Broker() as broker:
+        reader = broker.reader("posts", group="job")
+        for number in range(50):
+            value = str(number).encode()
+
+            def signal_and_send():
+                signal.pthread_kill(threading.main_thread().ident, signal.SIGUSR1)
+                broker.send("posts", value)
+
+            signal.signal(signal.SIGUSR1, signal.default_int_handler)
+            sender = threading.Timer(0.002, signal_and_send)
+            try:
+                sender.start()
+                reader.take(2, 3600000)
+            except KeyboardInterrupt:
+                assert [record.value for record in reader.take(1)] == [value]
+
+
+def test_a_signal_handler_can_close_everything():
+    broker = millrace.Broker()
+    reader = broker.reader("posts")
+    interrupt(reader.read, -1, then=lambda: (reader.close(), broker.close()))
+    expect(millrace.Code.CLOSED, reader.read)
+    broker = millrace.Broker()
+    interrupt(fill, broker, then=broker.close)
+    expect(millrace.Code.CLOSED, broker.send, "posts", "late")
+
+
+def test_a_failure_that_a_test_asked_for_is_no_error_of_close():
+    for fault in ({"end": "kill"}, {"end": "power"}, {"disk": "broken"}):
+        with millrace.Broker() as broker:
+            broker.ask("POST /v1/faults", fault)
+            expect(millrace.Code.FAILED, broker.send, "posts", "late")
 
 
 def test_the_programs_are_there():
