@@ -9,6 +9,7 @@ protocol_sources = files(
   'base/mem.c',
   'base/mem_headers.c',
   'base/nearest.c',
+  'base/process.c',
   'base/random.c',
   'base/scope.c',
   'base/terminal.c',

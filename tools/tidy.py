@@ -88,6 +88,7 @@ LOCALE_CONVERSION = re.compile(r"%[-+ #0]*(?:'|[\d*]*(?:\.[\d*]*)?(?:[lL]?[aAeEf
 EXEMPT = {
     ("globals", "processors/include/millrace/processor.h"): "MR_MODULE fills in the declarations of a plugin",
     ("calls", "protocol/base/mem.c"): "the only malloc of the house; aborts when memory runs out",
+    ("calls", "protocol/base/process.c"): "opens placeholders for closed standard descriptors",
     ("calls", "protocol/base/scope.c"): "check_failed ends the process, or leaves the work of a broker in a program",
     ("globals", "protocol/base/scope.c"): "the scope of a thread: check_failed has no argument for it",
     ("calls", "processors/task/host.c"): "a failed host call must not jump over the frames of a callback",

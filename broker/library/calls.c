@@ -8,6 +8,7 @@
 
 #include "broker/library/library.h"
 #include "protocol/base/c_locale.h"
+#include "protocol/base/process.h"
 
 enum { NS_PER_S = 1000000000 };
 
@@ -65,7 +66,19 @@ int library_system_error(millrace_error *error, int status, const char *what)
     int code = library_error(error, MILLRACE_ESYSTEM, "%s: %s", what, c_strerror(-status));
     if (error)
         error->system = -status;
+    if (error && (status == -ENOMEM || status == -EAGAIN))
+        library_name_locked_memory(error);
     return code;
+}
+
+void library_name_locked_memory(millrace_error *error)
+{
+    uint64_t limit = process_locked_memory_limit();
+    size_t len = strlen(error->text);
+    if (limit)
+        (void)snprintf(error->text + len, sizeof(error->text) - len,
+            "; after mlockall, RLIMIT_MEMLOCK (ulimit -l) limits all memory to %llu KiB",
+            (unsigned long long)limit / 1024);
 }
 
 /* Return the error for a broker that does not run. Call it with the lock. */
@@ -128,6 +141,8 @@ int library_call(millrace_broker *broker, struct call *call, int64_t timeout_ms)
         return library_error(call->error, MILLRACE_EARGS,
             "a callback of the broker calls it, and would wait for itself");
     struct timespec until = library_time_after(timeout_ms > 0 ? timeout_ms : 0);
+    int cancel_state; /* the loop's thread uses the stack of this one until the call ends */
+    (void)pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &cancel_state);
     call->broker = broker;
     library_init_condition(&call->finished);
     (void)pthread_mutex_lock(&broker->lock);
@@ -150,6 +165,7 @@ int library_call(millrace_broker *broker, struct call *call, int64_t timeout_ms)
     }
     (void)pthread_mutex_unlock(&broker->lock);
     (void)pthread_cond_destroy(&call->finished);
+    (void)pthread_setcancelstate(cancel_state, NULL);
     return call->result;
 }
 

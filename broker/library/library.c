@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "protocol/base/mem.h"
+#include "protocol/base/process.h"
 #include "protocol/base/thread.h"
 #include "storage/platform/disk_memory.h"
 
@@ -196,6 +197,7 @@ int millrace_open(millrace_broker **ret, const millrace_options *options, millra
     int code = read_options(options, &known, error);
     if (code)
         return code;
+    process_reserve_standard_files();
     millrace_broker *broker = create();
     if (!broker)
         return library_system_error(error, -ENOMEM, "can't create the broker");
@@ -238,12 +240,15 @@ int millrace_wait(millrace_broker *broker, int64_t timeout_ms, millrace_error *e
     int r = 0;
     if (library_is_child(broker))
         return library_error(error, MILLRACE_ECLOSED, "this is a forked child");
+    int cancel_state; /* a cancelled thread would keep the lock */
+    (void)pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &cancel_state);
     (void)pthread_mutex_lock(&broker->lock);
     while (broker->state <= LIBRARY_FAILING && r == 0)
         r = timeout_ms < 0 ? pthread_cond_wait(&broker->changed, &broker->lock)
                            : pthread_cond_timedwait(&broker->changed, &broker->lock, &until);
     enum library_state state = broker->state;
     (void)pthread_mutex_unlock(&broker->lock);
+    (void)pthread_setcancelstate(cancel_state, NULL);
     if (state <= LIBRARY_FAILING)
         return library_error(error, MILLRACE_ETIME, "the broker runs");
     if (state == LIBRARY_FAILED && error)

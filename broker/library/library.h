@@ -109,6 +109,8 @@ int library_stopped(const millrace_broker *broker, millrace_error *error);
 int library_system_error(millrace_error *error, int status, const char *what);
 int library_refused(millrace_error *error, int16_t kafka, const char *format, ...)
     PRINTF_LIKE(3, 4);
+/* Add to the text of an error that the limit of locked memory may be its cause, if there is one. */
+void library_name_locked_memory(millrace_error *error);
 /* Return whether the calling thread belongs to the broker. Its callbacks must not wait for it. */
 bool library_is_callback(millrace_broker *broker);
 /* On the loop's thread: start the calls that wait; end those whose time is up; end all that can't

@@ -1,5 +1,6 @@
 /* The loop's thread of a broker in a program: its start, its turns and its end. See library.h. */
 #include <errno.h>
+#include <fenv.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -67,6 +68,8 @@ static void on_failure(void *context, int status, const char *what)
     char line[sizeof(broker->failure.text)];
     (void)snprintf(line, sizeof(line), "the broker has failed: %s: %s", what, c_strerror(-status));
     (void)library_error(&broker->failure, MILLRACE_EFAILED, "%s", line);
+    if (status == -ENOMEM)
+        library_name_locked_memory(&broker->failure);
     log_queue_add(&broker->log, MILLRACE_LOG_FAILED, line);
     library_wake(broker);
 }
@@ -148,6 +151,8 @@ static void serve(void *context)
         broker->failure.system = -status;
         if (!broker->failure.text[0])
             (void)library_system_error(&broker->failure, status, "can't start the broker");
+        else if (status == -ENOMEM || status == -EAGAIN)
+            library_name_locked_memory(&broker->failure);
         set_state(broker, LIBRARY_FAILED);
         return;
     }
@@ -187,6 +192,7 @@ static void fail_alone(millrace_broker *broker)
     (void)library_error(&broker->failure, starting ? MILLRACE_ESYSTEM : MILLRACE_EFAILED,
         "the broker has failed: %s", broker->scope.text);
     broker->failure.system = starting ? ENOMEM : 0;
+    library_name_locked_memory(&broker->failure);
     (void)pthread_mutex_unlock(&broker->lock);
     readers_abandon(broker);
     set_state(broker, LIBRARY_FAILING);
@@ -203,6 +209,7 @@ static void fail_alone(millrace_broker *broker)
 void *library_run(void *context)
 {
     millrace_broker *broker = context;
+    (void)fesetenv(FE_DFL_ENV); /* threads inherit the program's rounding mode and traps */
     scope_enter(&broker->scope);
     if (!scope_call(serve, broker))
         fail_alone(broker);

@@ -22,6 +22,7 @@
 #include "broker/quotas/quotas.h"
 #include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/base/process.h"
 #include "protocol/base/scope.h"
 
 enum {
@@ -269,6 +270,7 @@ static bool accept_one(struct listener_port *port)
         pause_accepting(listener, wait_ns);
         return false;
     }
+    process_reserve_standard_files();
     int fd = accept4(port->fd, (struct sockaddr *)&peer, &len, SOCK_NONBLOCK | SOCK_CLOEXEC);
     if (fd >= 0) {
         scope_file_opened(fd);

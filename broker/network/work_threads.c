@@ -58,7 +58,8 @@ static void submit(struct work *work, struct work_job *job)
     if (!start)
         return;
     int status = thread_start(&pool->threads[pool->count], pool_thread, pool);
-    CHECK(status == 0 || pool->count > 0); /* with one thread, the jobs only take longer */
+    if (status && !pool->count) /* with one thread, the jobs only take longer */
+        check_failed(__FILE__, __LINE__, "can't start a thread: no memory, or too many processes");
     pool->count += status == 0;
 }
 

@@ -7,6 +7,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "protocol/base/process.h"
 #include "protocol/base/scope.h"
 
 enum { PATH_SIZE = 40 };
@@ -15,6 +16,7 @@ enum { PATH_SIZE = 40 };
  * when it uses it. Returns NULL with errno after an error. */
 static void *create(const char *name, size_t size, int *ret_fd)
 {
+    process_reserve_standard_files();
     *ret_fd = memfd_create(name, MFD_CLOEXEC | MFD_ALLOW_SEALING);
     scope_file_opened(*ret_fd);
     if (*ret_fd < 0 || ftruncate(*ret_fd, (off_t)size) < 0 ||

@@ -16,6 +16,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "protocol/base/process.h"
 #include "protocol/base/scope.h"
 
 enum { SEND_BUFFER = 1 << 20 };
@@ -35,7 +36,7 @@ struct passed {
 
 static int set_descriptors(posix_spawn_file_actions_t *actions, const struct passed *passed)
 {
-    bool has_stderr = fcntl(STDERR_FILENO, F_GETFD) >= 0;
+    bool has_stderr = fcntl(STDERR_FILENO, F_GETFD) == 0; /* open, and for child processes, too */
     int r = posix_spawn_file_actions_addopen(actions, 0, "/dev/null", O_RDONLY, 0);
     for (int fd = 1; r == 0 && fd <= 2; fd++)
         r = has_stderr ? posix_spawn_file_actions_adddup2(actions, STDERR_FILENO, fd)
@@ -88,6 +89,7 @@ int spawn_worker(
     const char *program, const char *label, int stage, int input, pid_t *ret_pid, int *ret_socket)
 {
     int ends[2];
+    process_reserve_standard_files();
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) < 0)
         return -errno;
     int size = SEND_BUFFER; /* the kernel reduces it to its limit */

@@ -44,6 +44,7 @@
 #include "protocol/base/c_locale.h"
 #include "protocol/base/encoding.h"
 #include "protocol/base/mem.h"
+#include "protocol/base/process.h"
 
 #if defined(__x86_64__)
 enum { MACHINE = EM_X86_64 };
@@ -170,6 +171,7 @@ static int plugin_write_all(int fd, const struct out *content)
 
 static int plugin_write_draft(const char *path, const struct out *content)
 {
+    process_reserve_standard_files();
     int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     int r = fd < 0 ? -errno : plugin_write_all(fd, content);
     /* Sync with this descriptor: a descriptor that is opened later may not report that

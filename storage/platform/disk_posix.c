@@ -26,6 +26,7 @@
 #include <unistd.h>
 
 #include "protocol/base/mem.h"
+#include "protocol/base/process.h"
 #include "protocol/base/scope.h"
 
 /* The kernel keeps the lock of a killed process until its io_uring writes have ended. So
@@ -56,6 +57,7 @@ int disk_posix_open(struct disk *disk, const char *path, int flags, struct disk_
     how |= flags & DISK_TRUNCATE ? O_TRUNC : 0;
     bool direct = flags & DISK_DIRECT;
     int fd;
+    process_reserve_standard_files();
     do {
         fd = open(path, direct ? how | O_DIRECT : how, 0600);
         if (fd < 0 && errno == EINVAL && direct) {

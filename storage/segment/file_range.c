@@ -70,7 +70,7 @@ struct buffer *file_range_create(struct file_ranges *owner, const struct segment
     if (!find_end(reader, index, &bounds, &end) || end.position < from + FILE_RANGE_MIN ||
         !range_is_cached(reader, from, end.position))
         return NULL;
-    fd = fcntl(fd, F_DUPFD_CLOEXEC, 0);
+    fd = fcntl(fd, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
     if (fd < 0)
         return NULL;
     scope_file_opened(fd);

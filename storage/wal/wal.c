@@ -1011,9 +1011,11 @@ static int wal_open_files(struct wal *wal, uint64_t from, const struct wal_repla
         status = recreate_missing_files(wal, holes);
     if (status < 0)
         return status;
-    /* Free the memory of the ring into which recovery has read the files. */
+    /* Free the memory of the ring into which recovery has read the files. The kernel refuses this
+     * after mlockall. */
     (void)madvise(wal->ring, wal->file_bytes, MADV_NOHUGEPAGE);
-    CHECK(madvise(wal->ring, wal->file_bytes, MADV_DONTNEED) == 0);
+    if (madvise(wal->ring, wal->file_bytes, MADV_DONTNEED))
+        memset(wal->ring, 0, wal->file_bytes);
     remove_surplus_files(wal);
     status = wal_ensure_free_file(wal, &end);
     if (status < 0)
