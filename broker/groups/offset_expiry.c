@@ -8,6 +8,7 @@
  *
  * A piece examines at most EXPIRY_VISITS_MAX groups and offsets. For each group
  *  1. expiry_examine_offset collects the offsets that are too old, by ascending key.
+ *     It skips those that a reader holds.
  *  2. An offset is kept if a member is subscribed to its topic, or if an open transaction has a new
  *     offset for its partition.
  *  3. The other offsets are deleted in one write batch. If the group has no offsets and no members
@@ -56,6 +57,7 @@ struct candidate_topic {
 struct offset_expiry {
     struct broker *broker;
     struct timer timer;
+    struct list holds; /* struct offset_hold */
     bool passing;
     /* The key at which the next piece of the pass continues in the current group. If the key
      * belongs to another group, the next piece examines the current group from its first offset
@@ -79,7 +81,84 @@ struct expiry_scan {
     bool kept;         /* at least one examined offset stays */
     bool cut;          /* the examination stopped before the last offset of the group */
     bool pending;      /* an open transaction has offsets for the group */
+    bool outdated;     /* `held` of an examined offset does not match expiry->holds */
 };
+
+/* ---- holds ---- */
+
+static bool is_held(
+    const struct offset_expiry *expiry, struct bytes group, const struct topic *topic)
+{
+    list_foreach (node, &expiry->holds) {
+        const struct offset_hold *hold = list_entry(node, struct offset_hold, link);
+        if (!bytes_equal_text(group, hold->group))
+            continue;
+        for (size_t i = 0; i < hold->topic_count; i++) {
+            if (strcmp(hold->topics[i], topic->name) == 0)
+                return true;
+        }
+    }
+    return false;
+}
+
+struct held_update {
+    struct offset_expiry *expiry;
+    struct write_batch *writes;
+    size_t bytes;
+};
+
+static bool held_update_row(void *context, struct bytes key, struct bytes value, uint64_t lsn)
+{
+    struct held_update *update = context;
+    struct broker *broker = update->expiry->broker;
+    struct group_partition place;
+    struct committed_offset offset;
+    if (!group_partition_parse(key, &place) || !committed_offset_decode(value, &offset))
+        return true;
+    const struct topic *topic = storage_topic_by_id(broker->storage, &place.id.topic_id);
+    if (!topic || offset.held == is_held(update->expiry, place.group, topic))
+        return true;
+    offset.held = !offset.held;
+    if (!offset.held)
+        offset.commit_ms = clock_wall_ms(broker->platform->clock);
+    /* This is no new commit, so it must not supersede the offset of an open transaction. */
+    offset.pending_lsn = committed_offset_commit_lsn(value, lsn);
+    committed_offset_put(
+        update->writes, place.group, &place.id.topic_id, place.id.partition, &offset);
+    update->bytes += key.len + value.len;
+    return update->bytes < EXPIRY_WRITE_BATCH_BYTES_MAX;
+}
+
+/* Store for each offset of a group whether it is held now. If a write fails, the next pass finds
+ * the rest. */
+static void held_update(struct offset_expiry *expiry, const char *group)
+{
+    struct out prefix = { 0 };
+    group_partition_key(&prefix, bytes_text(group), NULL, 0);
+    for (bool more = true; more;) {
+        struct commit *commit = commit_create_background(expiry->broker);
+        struct held_update update = { expiry, &commit->writes, 0 };
+        store_each(expiry->broker->storage, STORE_OFFSET, bytes_of(prefix.data, prefix.len),
+            held_update_row, &update);
+        if (!update.bytes)
+            commit_drop(commit);
+        more =
+            update.bytes && commit_run(commit) == 0 && update.bytes >= EXPIRY_WRITE_BATCH_BYTES_MAX;
+    }
+    out_done(&prefix);
+}
+
+void offset_expiry_hold(struct offset_expiry *expiry, struct offset_hold *hold)
+{
+    list_append(&expiry->holds, &hold->link);
+    held_update(expiry, hold->group);
+}
+
+void offset_expiry_release(struct offset_expiry *expiry, struct offset_hold *hold)
+{
+    list_remove(&hold->link);
+    held_update(expiry, hold->group);
+}
 
 /* ---- find offsets that are too old ---- */
 
@@ -113,7 +192,9 @@ static bool expiry_examine_offset(void *context, struct bytes key, struct bytes 
     bool good = group_partition_parse(key, &place) && committed_offset_decode(value, &offset);
     const struct topic *topic =
         good ? storage_topic_by_id(expiry->broker->storage, &place.id.topic_id) : NULL;
-    if (!good || (topic && !expiry_is_due(scan, &offset))) {
+    bool held = topic && is_held(expiry, place.group, topic);
+    scan->outdated |= topic && held != offset.held;
+    if (!good || (topic && (held || offset.held || !expiry_is_due(scan, &offset)))) {
         scan->kept = true;
         return true;
     }
@@ -308,6 +389,8 @@ static int expiry_visit_group(struct offset_expiry *expiry, struct group *group)
             "group %s: deletion of expired offsets failed: %s", group->id, c_strerror(-status));
         status = 0;
     }
+    if (status == 0 && scan.outdated)
+        held_update(expiry, group->id);
     if (status == 0 && !deleted)
         expiry_continue(&scan, whole, &reached);
     out_done(&prefix);
@@ -366,6 +449,7 @@ struct offset_expiry *offset_expiry_create(struct broker *broker)
 {
     struct offset_expiry *expiry = mem_zalloc(1, sizeof(*expiry));
     expiry->broker = broker;
+    list_init(&expiry->holds);
     expiry->timer.fire = expiry_timer_fire;
     expiry_set_timer(expiry, broker->config->offsets_check_ms);
     return expiry;

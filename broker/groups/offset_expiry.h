@@ -10,12 +10,18 @@
  * group_retention). An offset is kept as long as an open transaction has a new offset for the same
  * partition. Offsets of deleted topics are deleted in any case.
  *
+ * A reader of the library is no member of its group. It holds the group's offsets instead, and they
+ * do not expire meanwhile. Their rows say so, too. Their retention begins when the reader is closed
+ * or, if the broker has stopped or crashed before, with the first pass that finds no such reader.
+ *
  * There is one difference from Apache Kafka. For a classic group whose members have left, Kafka
  * compares only the time since the group became empty, so an offset can be deleted seconds after a
  * tool or a simple consumer has committed it. Here the commit itself must be old enough, too.
  */
 #ifndef BROKER_GROUPS_OFFSET_EXPIRY_H
 #define BROKER_GROUPS_OFFSET_EXPIRY_H
+
+#include "protocol/base/list.h"
 
 struct broker;
 struct offset_expiry;
@@ -33,5 +39,15 @@ enum {
 struct offset_expiry *offset_expiry_create(struct broker *broker);
 /* Cancel the timer and free the object. Does nothing if `expiry` is NULL. */
 void offset_expiry_destroy(struct offset_expiry *expiry);
+
+/* Keeps the offsets that a group has for some topics. The names belong to the caller. */
+struct offset_hold {
+    struct list link; /* list_remove ends the hold without a write, for a broker that stops */
+    const char *group;
+    char *const *topics;
+    size_t topic_count;
+};
+void offset_expiry_hold(struct offset_expiry *expiry, struct offset_hold *hold);
+void offset_expiry_release(struct offset_expiry *expiry, struct offset_hold *hold);
 
 #endif

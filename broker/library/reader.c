@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "protocol/base/mem.h"
+#include "protocol/base/process.h"
 
 enum { RECORDS_DEFAULT = 500, BYTES_DEFAULT = 1 << 20, BYTES_MIN = 1024 };
 
@@ -104,12 +105,22 @@ static void run_open(struct call *base)
     }
     list_append(&base->broker->readers, &reader->link);
     reader_add_parts(reader);
+    reader->opened = true;
+    if (reader->group) {
+        reader->hold = (struct offset_hold){
+            .group = reader->group, .topics = reader->topics, .topic_count = reader->topic_count
+        };
+        offset_expiry_hold(base->broker->server.broker->offset_expiry, &reader->hold);
+    }
     library_finish(base, 0);
 }
 
 static void run_close(struct call *base)
 {
-    reader_detach(container_of(base, struct read_call, call)->reader);
+    millrace_reader *reader = container_of(base, struct read_call, call)->reader;
+    if (reader->group && !base->broker->server.stopping)
+        offset_expiry_release(base->broker->server.broker->offset_expiry, &reader->hold);
+    reader_detach(reader);
     library_finish(base, 0);
 }
 
@@ -198,6 +209,7 @@ static int fill_reader(millrace_reader *reader, const char *const *topics,
     reader->records = mem_try_alloc(reader->records_max * sizeof(*reader->records));
     if (!reader->records)
         return no_memory(error);
+    process_reserve_standard_files();
     reader->fd = eventfd(1, EFD_CLOEXEC | EFD_NONBLOCK);
     return reader->fd < 0 ? library_system_error(error, -errno, "eventfd") : 0;
 }
@@ -214,6 +226,7 @@ int millrace_reader_open(millrace_reader **ret, millrace_broker *broker, const c
     reader->records_max = RECORDS_DEFAULT;
     reader->bytes_max = BYTES_DEFAULT;
     list_init(&reader->link);
+    list_init(&reader->hold.link);
     arena_init(&reader->extras, SIZE_MAX);
     compressor_init(&reader->compressor);
     atomic_fetch_add(&broker->references, 1);

@@ -12,6 +12,7 @@
 #ifndef BROKER_LIBRARY_READER_H
 #define BROKER_LIBRARY_READER_H
 
+#include "broker/groups/offset_expiry.h"
 #include "broker/library/library.h"
 #include "processors/task/input_reader.h"
 
@@ -24,6 +25,7 @@ struct part {
     struct input_reader records;
     int64_t given;     /* the offset after the last record that millrace_read has returned */
     int64_t committed; /* where the group begins the next time */
+    bool unstored;     /* without a stored position, the group would begin elsewhere */
     int64_t next;      /* where the next read of the log starts */
     /* used by the loop's thread only */
     struct log_read read;
@@ -37,8 +39,10 @@ struct millrace_reader {
     millrace_broker *broker;
     char **topics;
     size_t topic_count;
-    char *group; /* NULL: none */
+    char *group;             /* NULL: none */
+    struct offset_hold hold; /* keeps the positions of the group from expiring */
     bool latest, uncommitted, go_back;
+    bool opened; /* it has the partitions that existed when it was opened */
     size_t records_max, bytes_max;
     struct part **parts;                     /* the pointers stay valid when parts are added */
     size_t part_count, part_capacity, first; /* `first` is the part that is read first */

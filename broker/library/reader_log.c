@@ -144,15 +144,21 @@ static bool has_part(const millrace_reader *reader, const struct uuid *topic, in
     return false;
 }
 
-static int64_t begin_of(const millrace_reader *reader, const struct topic *topic, struct log *log)
+/* Let a new part begin at the stored position, or as auto.offset.reset says. All records of a
+ * partition that is younger than the reader are new to it, also with `latest`. */
+static void begin_part(struct part *part)
 {
+    const millrace_reader *reader = part->reader;
     struct committed_offset offset;
     uint64_t lsn;
     struct group_coordinator *groups = reader->broker->server.broker->groups;
-    if (reader->group && group_coordinator_get_offset(groups, bytes_text(reader->group), &topic->id,
-                             log->partition, &offset, &lsn))
-        return offset.offset;
-    return reader->latest ? log->high_watermark : log->start_offset;
+    bool stored = reader->group && group_coordinator_get_offset(groups, bytes_text(reader->group),
+                                       &part->topic, part->partition, &offset, &lsn);
+    if (!stored)
+        offset.offset =
+            reader->latest && !reader->opened ? part->log->high_watermark : part->log->start_offset;
+    part->given = part->committed = part->next = offset.offset;
+    part->unstored = !stored && reader->latest;
 }
 
 static void add_part(millrace_reader *reader, uint16_t input, struct log *log)
@@ -163,7 +169,7 @@ static void add_part(millrace_reader *reader, uint16_t input, struct log *log)
     part->topic = log->topic->id;
     part->input = input;
     part->partition = log->partition;
-    part->given = part->committed = part->next = begin_of(reader, log->topic, log);
+    begin_part(part);
     part->waiter.wake = log_advanced;
     input_reader_init(&part->records, part->given);
     list_init(&part->waiter.link);
@@ -188,15 +194,32 @@ void reader_add_parts(millrace_reader *reader)
     }
 }
 
+/* Return whether reader_add_parts would add one. New partitions are the last ones of a topic. */
+static bool lacks_parts(const millrace_reader *reader)
+{
+    const struct storage *storage = reader->broker->server.broker->storage;
+    for (size_t i = 0; i < reader->topic_count; i++) {
+        const struct topic *topic = storage_topic(storage, bytes_text(reader->topics[i]));
+        if (topic && !topic->is_virtual && !has_part(reader, &topic->id, topic->log_count - 1))
+            return true;
+    }
+    return false;
+}
+
 void library_wake_readers(millrace_broker *broker)
 {
     uint64_t version = storage_topics_version(broker->server.broker->storage);
     list_foreach (node, &broker->readers) {
         millrace_reader *reader = list_entry(node, struct millrace_reader, link);
-        if (reader->topics_version == version || !reader->waiting)
-            continue; /* the parts belong to the program until its next call */
-        reader_add_parts(reader);
-        reader_fill(reader);
+        if (reader->topics_version == version)
+            continue;
+        reader->topics_version = version;
+        if (reader->waiting) {
+            reader_add_parts(reader);
+            reader_fill(reader);
+        } else if (lacks_parts(reader)) { /* the parts belong to the program until its next call */
+            (void)eventfd_write(reader->fd, 1);
+        }
     }
 }
 
@@ -237,8 +260,9 @@ int reader_put_positions(millrace_reader *reader, struct write_batch *writes, mi
         struct committed_offset offset = { .offset = part->given,
             .leader_epoch = -1,
             .commit_ms = clock_wall_ms(broker->platform->clock),
+            .held = true,
             .metadata = bytes_of("", 0) };
-        if (part->log && part->given != part->committed)
+        if (part->log && (part->given != part->committed || part->unstored))
             committed_offset_put(
                 writes, bytes_text(reader->group), &part->topic, part->partition, &offset);
     }
@@ -247,8 +271,10 @@ int reader_put_positions(millrace_reader *reader, struct write_batch *writes, mi
 
 void reader_positions_kept(millrace_reader *reader)
 {
-    for (size_t i = 0; i < reader->part_count; i++)
+    for (size_t i = 0; i < reader->part_count; i++) {
         reader->parts[i]->committed = reader->parts[i]->given;
+        reader->parts[i]->unstored = false;
+    }
 }
 
 void reader_go_back(millrace_reader *reader)
@@ -269,6 +295,7 @@ void reader_detach(millrace_reader *reader)
         part->log = NULL;
     }
     list_remove(&reader->link);
+    list_remove(&reader->hold.link);
     (void)eventfd_write(reader->fd, 1); /* the program shall find out that the broker has stopped */
 }
 

@@ -10,20 +10,29 @@
  *
  * Two bits of the commit time show which optional fields follow it. Bit 63: i64 expire_ms, since
  * format 5 of the data directory. Bit 62: u64 pending_lsn (the LSN of the TxnOffsetCommit), since
- * format 6. */
+ * format 6. An offset that is held has the expire_ms OFFSET_HELD_MS. */
 enum { OFFSET_VALUE_SIZE = 20, OFFSET_EXPIRE_SIZE = 8, OFFSET_PENDING_SIZE = 8 };
 #define OFFSET_EXPIRES (UINT64_C(1) << 63)
 #define OFFSET_PENDING (UINT64_C(1) << 62)
+#define OFFSET_HELD_MS (INT64_MAX - 1)
+
+static int64_t stored_expire_ms(const struct committed_offset *offset)
+{
+    if (offset->held)
+        return OFFSET_HELD_MS;
+    return offset->expire_ms == OFFSET_HELD_MS ? INT64_MAX : offset->expire_ms;
+}
 
 void committed_offset_value(struct out *value, const struct committed_offset *offset)
 {
     le_put64(out_add(value, 8), (uint64_t)offset->offset);
     le_put32(out_add(value, 4), (uint32_t)offset->leader_epoch);
     uint64_t commit_ms = offset->commit_ms > 0 ? (uint64_t)offset->commit_ms : 0;
-    le_put64(out_add(value, 8), commit_ms | (offset->expire_ms ? OFFSET_EXPIRES : 0) |
-                                    (offset->pending_lsn ? OFFSET_PENDING : 0));
-    if (offset->expire_ms)
-        le_put64(out_add(value, OFFSET_EXPIRE_SIZE), (uint64_t)offset->expire_ms);
+    int64_t expire_ms = stored_expire_ms(offset);
+    le_put64(out_add(value, 8),
+        commit_ms | (expire_ms ? OFFSET_EXPIRES : 0) | (offset->pending_lsn ? OFFSET_PENDING : 0));
+    if (expire_ms)
+        le_put64(out_add(value, OFFSET_EXPIRE_SIZE), (uint64_t)expire_ms);
     if (offset->pending_lsn)
         le_put64(out_add(value, OFFSET_PENDING_SIZE), offset->pending_lsn);
     out_bytes(value, offset->metadata.data, offset->metadata.len);
@@ -61,6 +70,9 @@ bool committed_offset_decode(struct bytes value, struct committed_offset *ret_of
         .pending_lsn = pending ? le_get64(value.data + pending_at) : 0,
         .metadata = bytes_of(value.data + size, value.len - size),
     };
+    ret_offset->held = ret_offset->expire_ms == OFFSET_HELD_MS;
+    if (ret_offset->held)
+        ret_offset->expire_ms = 0;
     return true;
 }
 

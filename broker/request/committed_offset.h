@@ -21,6 +21,9 @@ struct committed_offset {
     /* When the offset expires, if its OffsetCommit had a retention_time_ms (versions 2 to 4). 0:
      * offsets.retention.minutes applies. */
     int64_t expire_ms;
+    /* A reader in the broker's own process was open when the row was written, so the retention
+     * period has not begun (broker/groups/offset_expiry.h). Then expire_ms is 0. */
+    bool held;
     /* The LSN of the TxnOffsetCommit, if a transaction committed the offset; else 0. */
     uint64_t pending_lsn;
     /* text that the client sent with the offset; valid until the next log_commit */

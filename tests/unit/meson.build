@@ -186,6 +186,8 @@ unit_tests = {
   'broker/transaction': [broker_dep],
   'library/library': [broker_dep, library_headers_dep],
   'library/locales': [broker_dep, library_headers_dep],
+  'library/program_state': [broker_dep, library_headers_dep],
+  'library/readers': [broker_dep, library_headers_dep],
   'tools/attempt_log': [protocol_dep, jansson_dep, rdkafka_dep],
   'tools/client_properties': [client_file_dep],
   'tools/client_record': [tools_text_dep],

@@ -45,7 +45,10 @@
  *             environment, limits, umask or locale, and prints nothing. It writes files only in
  *             log.dirs; with :memory:, it keeps processors that come from files in a directory in
  *             /tmp until millrace_close. (libuv keeps a pipe open after the first broker.) If a
- *             processor of the program crashes, the program crashes.
+ *             processor of the program crashes, the program crashes. The locale has no effect on
+ *             the library. If the program has closed descriptor 0, 1 or 2, the library occupies it
+ *             with a placeholder that can't be read or written. pthread_cancel does not end a
+ *             call that waits.
  *   Fork      The broker runs in the parent process only. In the child process all functions
  *             return MILLRACE_ECLOSED.
  *   Exit      A program may end without millrace_close. The next millrace_open then recovers the
@@ -215,9 +218,10 @@ int millrace_commit(
  * that are created later. config has keys of Kafka's consumers, with NULL at the end; or it is
  * NULL:
  *   group.id           the name under which units store the position of the reader, which begins
- *                      there. The group may have no other reader and no client. Default: none
+ *                      there. The group may have no other reader and no client. The position
+ *                      expires offsets.retention.minutes after the reader is closed. Default: none
  *   auto.offset.reset  where the reader begins without a stored position: earliest (default) or
- *                      latest
+ *                      latest. Partitions that are created later are read from their start
  *   isolation.level    read_committed (default) or read_uncommitted
  *   max.poll.records, fetch.max.bytes   limits of one millrace_read: 500 and 1048576
  * After an error, *ret is NULL.

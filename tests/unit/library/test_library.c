@@ -12,62 +12,15 @@
 
 #include "protocol/base/mem.h"
 #include "protocol/murmur2.h"
-#include "tests/test.h"
-
-#define TEXT(text) mr_bytes(text, sizeof(text) - 1)
-
-static const char *const in_memory[] = { "log.dirs=:memory:", NULL };
-static const char *const posts[] = { "posts", NULL };
-
-static millrace_broker *open_with(const char *const *config, const mr_module *const *modules)
-{
-    millrace_options options = { .size = sizeof(options), .config = config, .modules = modules };
-    millrace_error error = { 0 };
-    millrace_broker *broker;
-    cr_assert_eq(millrace_open(&broker, &options, &error), 0, "%s", error.text);
-    return broker;
-}
-
-static void send(millrace_broker *broker, const char *topic, const char *key, const char *value)
-{
-    millrace_error error = { 0 };
-    cr_assert_eq(millrace_send(broker, topic, mr_bytes(key, strlen(key)),
-                     mr_bytes(value, strlen(value)), &error),
-        0, "%s", error.text);
-}
-
-static millrace_reader *reader_of(
-    millrace_broker *broker, const char *const *topics, const char *const *config)
-{
-    millrace_error error = { 0 };
-    millrace_reader *reader;
-    cr_assert_eq(
-        millrace_reader_open(&reader, broker, topics, config, &error), 0, "%s", error.text);
-    return reader;
-}
-
-/* Expects the values of the next records, separated by blanks. */
-static void expect(millrace_reader *reader, int64_t timeout_ms, const char *values)
-{
-    char got[500] = "";
-    const mr_rec *records;
-    int count = millrace_read(reader, &records, timeout_ms, NULL);
-    cr_assert(count >= 0, "%d", count);
-    for (int i = 0; i < count; i++) {
-        size_t len = strlen(got);
-        (void)snprintf(got + len, sizeof(got) - len, "%s%.*s", i ? " " : "",
-            (int)records[i].value.n, records[i].value.p);
-    }
-    cr_assert_str_eq(got, values);
-}
+#include "tests/unit/library/library_test.h"
 
 /* ---- write and read -------------------------------------------------------------------------- */
 
 TEST(library, returns_what_was_written_also_after_the_end)
 {
     millrace_broker *broker = open_with(in_memory, NULL);
-    send(broker, "posts", "a", "one");
-    send(broker, "posts", "a", "two");
+    put(broker, "posts", "a", "one");
+    put(broker, "posts", "a", "two");
     millrace_reader *reader = reader_of(broker, posts, NULL);
     const mr_rec *records;
     cr_assert_eq(millrace_read(reader, &records, -1, NULL), 2);
@@ -120,7 +73,7 @@ TEST(library, chooses_partitions_like_java_clients)
     for (int i = 0; i < 40; i++) {
         char key[8];
         (void)snprintf(key, sizeof(key), "k%d", i);
-        send(broker, "posts", key, "v");
+        put(broker, "posts", key, "v");
     }
     millrace_reader *reader = reader_of(broker, posts, NULL);
     const mr_rec *records;
@@ -159,7 +112,7 @@ TEST(library, a_group_continues_after_the_last_stored_position)
     millrace_broker *broker = open_with(in_memory, NULL);
     static const char *const values[] = { "1", "2", "3", "4", "5" };
     for (size_t i = 0; i < ARRAY_COUNT(values); i++)
-        send(broker, "posts", "k", values[i]);
+        put(broker, "posts", "k", values[i]);
     millrace_reader *reader = reader_of(broker, posts, group);
     expect(reader, -1, "1 2");
     millrace_unit unit = { .size = sizeof(unit), .reader = reader };
@@ -185,10 +138,10 @@ TEST(library, a_reader_finds_later_topics_and_partitions)
     expect(reader, 0, "");
     struct pollfd ready = { .fd = millrace_reader_fd(reader), .events = POLLIN };
     cr_assert_eq(poll(&ready, 1, 0), 0);
-    send(broker, "posts", "k", "late");
+    put(broker, "posts", "k", "late");
     expect(reader, -1, "late");
     expect(reader, 0, "");
-    send(broker, "posts", "k", "later");
+    put(broker, "posts", "k", "later");
     cr_assert_eq(poll(&ready, 1, 10000), 1);
     expect(reader, 0, "later");
     millrace_reader_close(reader);
@@ -236,7 +189,7 @@ TEST(library, a_directory_belongs_to_one_broker)
     millrace_error error;
     cr_assert_eq(millrace_open(&second, &options, &error), MILLRACE_ESYSTEM);
     cr_assert_eq(error.system, EBUSY, "%s", error.text);
-    send(first, "posts", "k", "kept");
+    put(first, "posts", "k", "kept");
     pid_t child = fork(); /* it has the descriptor of the lock, too */
     while (child == 0)
         (void)pause();
@@ -307,7 +260,7 @@ TEST(library, a_broken_disk_ends_the_broker_and_not_the_program)
 {
     millrace_broker *broker = open_with(in_memory, NULL), *again;
     millrace_error error = { 0 };
-    send(broker, "posts", "k", "kept");
+    put(broker, "posts", "k", "kept");
     cr_assert_eq(millrace_ask(broker, "POST /v1/faults", "{\"disk\": \"broken\"}", NULL, NULL), 0);
     cr_assert_eq(millrace_send(broker, "posts", TEXT("k"), TEXT("lost"), &error), MILLRACE_EFAILED);
     cr_assert_eq(millrace_wait(broker, -1, NULL), MILLRACE_EFAILED);
@@ -344,11 +297,11 @@ TEST(library, answers_sql_without_a_socket)
     static const char count[] = "SELECT _key AS k, COUNT(*) AS n FROM posts GROUP BY k";
     char statement[200], next[40];
     millrace_broker *broker = open_with(config, NULL);
-    send(broker, "posts", "a", "one");
+    put(broker, "posts", "a", "one");
     (void)snprintf(statement, sizeof(statement), "CREATE TABLE counts AS %s", count);
     ask_sql(broker, "POST /v1/sql", statement, "running", NULL);
     ask_sql(broker, "POST /v1/sql", "SELECT * FROM counts", "\"rows\":[[\"a\",1]]", NULL);
-    send(broker, "posts", "a", "two");
+    put(broker, "posts", "a", "two");
     ask_sql(broker, "POST /v1/sql", "SELECT * FROM counts", "\"rows\":[[\"a\",2]]", NULL);
     (void)snprintf(statement, sizeof(statement), "%s EMIT CHANGES", count);
     ask_sql(broker, "POST /v1/sql", statement, "\"rows\":[", next);
@@ -365,8 +318,8 @@ TEST(library, limits_the_rows_of_a_continuous_query)
     millrace_error error = { 0 };
     char next[40];
     millrace_broker *broker = open_with(config, NULL);
-    send(broker, "posts", "a", "one");
-    send(broker, "posts", "a", "two");
+    put(broker, "posts", "a", "one");
+    put(broker, "posts", "a", "two");
     ask_sql(broker, "POST /v1/sql", "SELECT _value FROM posts EMIT CHANGES LIMIT 0",
         "\"rows\":[],\"records\":0,\"skipped\":0,\"next\":null", NULL);
     ask_sql(broker, "POST /v1/sql", "SELECT _value FROM posts EMIT CHANGES LIMIT 1", "\"rows\":[",
@@ -437,7 +390,7 @@ TEST(library, a_callback_can_not_wait_for_its_broker)
     static const char *const out[] = { "out", NULL };
     const mr_module *modules[] = { calls_module(), NULL };
     calling = open_with(config, modules);
-    send(calling, "in", "k", "v");
+    put(calling, "in", "k", "v");
     millrace_reader *reader = reader_of(calling, out, NULL);
     expect(reader, 0, "v");
     cr_assert_eq(code_in_batch, MILLRACE_EARGS);
@@ -476,7 +429,7 @@ TEST(library, stop_ends_all_waiting)
 TEST(library, a_forked_child_has_no_broker)
 {
     millrace_broker *broker = open_with(in_memory, NULL);
-    send(broker, "posts", "k", "v");
+    put(broker, "posts", "k", "v");
     pid_t child = fork();
     if (child == 0) {
         bool closed =
@@ -488,7 +441,7 @@ TEST(library, a_forked_child_has_no_broker)
     int status;
     cr_assert_eq(waitpid(child, &status, 0), child);
     cr_assert_eq(status, 0);
-    send(broker, "posts", "k", "w");
+    put(broker, "posts", "k", "w");
     millrace_reader *reader = reader_of(broker, posts, NULL);
     expect(reader, -1, "v w");
     millrace_reader_close(reader);
@@ -556,11 +509,11 @@ static void expect_count(millrace_broker *broker, const char *expected)
 TEST(library, time_passes_only_when_the_test_says_so)
 {
     millrace_broker *filled = copy_of(NULL);
-    send(filled, "posts", "k", "");
-    send(filled, "posts", "k", "");
+    put(filled, "posts", "k", "");
+    put(filled, "posts", "k", "");
     expect_count(copy_of(filled), "2");
     millrace_broker *other = copy_of(filled);
-    send(other, "posts", "k", "");
+    put(other, "posts", "k", "");
     expect_count(other, "3");
     expect_count(filled, "2"); /* the copies have not changed it */
 }
@@ -570,7 +523,7 @@ TEST(library, a_copy_of_a_failed_broker_is_what_a_restart_finds)
     static const char *const ends[] = { "{\"end\": \"kill\"}", "{\"end\": \"power\"}" };
     for (size_t i = 0; i < ARRAY_COUNT(ends); i++) {
         millrace_broker *broker = copy_of(NULL);
-        send(broker, "posts", "k", "");
+        put(broker, "posts", "k", "");
         cr_assert_eq(millrace_ask(broker, "POST /v1/faults", ends[i], NULL, NULL), 0);
         cr_assert_eq(millrace_wait(broker, 0, NULL), MILLRACE_EFAILED);
         cr_assert_eq(millrace_send(broker, "posts", TEXT("k"), TEXT(""), NULL), MILLRACE_EFAILED);

@@ -14,4 +14,5 @@ test_plugins += shared_module('trials', 'trials.c', name_prefix: '', include_dir
   build_by_default: false)
 # What the tests run, apart from their own program.
 test_depends = {'plugin': test_plugins, 'worker_process': [test_plugins, millrace_exe],
-  'library': [hashtags, millrace_exe]}
+  'library': [hashtags, millrace_exe],
+  'program_state': [hashtags, millrace_exe]}
