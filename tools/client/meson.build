@@ -3,7 +3,8 @@ tools_client_main = files('cluster.c', 'cluster_version.c', 'consume.c', 'consum
   'consume_topics.c', 'group_info.c', 'groups.c', 'groups_delete.c', 'groups_reset.c', 'main.c', 'message.c',
   'metadata.c', 'produce.c', 'run.c', 'run_input.c', 'run_output.c', 'sender.c', 'session.c', 'sql.c', 'sql_broker.c',
   'sql_kafka.c', 'sql_local.c', 'sql_print.c', 'sql_shell.c', 'start.c', 'targets.c', 'task_offsets.c',
-  'topic_configs.c', 'topics.c', 'topics_alter.c', 'topics_describe.c', 'topics_trim.c')
+  'topic_configs.c', 'topics.c', 'topics_alter.c', 'topics_describe.c', 'topics_trim.c', 'workbook.c',
+  'zip_writer.c')
 
 # The configuration files of clients, with the parsers of the broker's own files.
 client_file_lib = static_library('client_file', 'client_file.c', 'client_properties.c', 'client_stores.c',

@@ -18,7 +18,12 @@ enum { SCRIPT_SIZE_MAX = 64 << 20, READ_SIZE = 64 << 10 };
 static const struct option sql_options[] = {
     { 'f', "file", "FILE", "execute the statements of a file; -: of standard input", NULL,
         OPTION_TEXT, FIELD(file), 0, 0 },
-    { 0, "csv", NULL, "print rows as CSV", NULL, OPTION_SWITCH, FIELD(csv), 0, 0 },
+    { 0, "csv", NULL,
+        "print rows as CSV, for programs; for a spreadsheet,\nwhich takes some texts for formulas, "
+        "use --xlsx",
+        NULL, OPTION_SWITCH, FIELD(csv), 0, 0 },
+    { 0, "xlsx", NULL, "write rows as a workbook for spreadsheets,\nin which texts stay texts",
+        NULL, OPTION_SWITCH, FIELD(xlsx), 0, 0 },
     { 's', "socket", "PATH", "control socket of the broker", NULL, OPTION_TEXT, FIELD(socket), 0,
         0 },
     { 0, "memory", "MIB", "memory for groups and sorting; files have the rest", "64",
@@ -42,6 +47,7 @@ static const char sql_details[] =
     "  millrace sql 'SHOW TOPICS'\n"
     "  millrace sql 'CREATE STREAM posts FROM TOPIC posts'\n"
     "  millrace sql --json 'SELECT user, COUNT(*) AS n FROM posts GROUP BY user'\n"
+    "  millrace sql --xlsx 'SELECT * FROM posts' >posts.xlsx\n"
     "  millrace sql 'CREATE TABLE counts AS SELECT user, COUNT(*) AS n FROM posts GROUP BY user'\n"
     "  millrace sql 'SELECT * FROM posts EMIT CHANGES'\n";
 
@@ -80,9 +86,13 @@ static int execute_one(struct sql_backend *backend, struct bytes text, bool shel
     const struct sql_settings *settings = backend->settings;
     struct sql_printer printer = { .output = settings->common.json ? OUTPUT_JSON
                                              : settings->csv       ? OUTPUT_CSV
-                                                                   : OUTPUT_TABLE };
+                                             : settings->xlsx      ? OUTPUT_WORKBOOK
+                                                                   : OUTPUT_TABLE,
+        .workbook = backend->workbook };
     int64_t started = session_now_ms();
     int code = backend->execute(backend, text, &printer, ret_end);
+    if (backend->workbook && workbook_error(backend->workbook))
+        code = EXIT_FAILED;
     if (shell && !code && printer.column_count)
         terminal_print("(%llu row%s, %.3f s)\n", (unsigned long long)printer.rows,
             printer.rows == 1 ? "" : "s", (double)(session_now_ms() - started) / 1000);
@@ -146,12 +156,36 @@ static int execute_file(struct sql_backend *backend, const char *path)
     return code;
 }
 
+static void write_workbook(void *context, struct bytes data)
+{
+    (void)terminal_data(data); /* command_main reports an error */
+}
+
+/* End the workbook after the statements, and return the exit code. After an error it has no end, so
+ * that nobody takes it for the whole result. Ctrl-C is the usual end of a continuous query. */
+static int close_workbook(const struct settings *base, struct workbook *book, int code)
+{
+    if (code == EXIT_DONE || code == EXIT_INTERRUPTED)
+        workbook_finish(book);
+    if (workbook_error(book)) {
+        command_error(base, "--xlsx: %s; select less, or use --csv", workbook_error(book));
+        code = EXIT_FAILED;
+    }
+    workbook_destroy(book);
+    return code;
+}
+
 static int sql_run(struct settings *base)
 {
     const struct sql_settings *settings = container_of(base, struct sql_settings, common.settings);
     const struct texts *arguments = &base->arguments;
-    if (settings->csv && settings->common.json) {
-        command_error(base, "--json and --csv exclude each other");
+    if (settings->csv + settings->common.json + settings->xlsx > 1) {
+        command_error(base, "--json, --csv and --xlsx exclude each other");
+        return EXIT_USAGE;
+    }
+    if (settings->xlsx &&
+        (isatty(STDOUT_FILENO) || (!arguments->count && !settings->file && isatty(STDIN_FILENO)))) {
+        command_error(base, "--xlsx needs statements, and a file for its output: >FILE.xlsx");
         return EXIT_USAGE;
     }
     if (settings->file && arguments->count) {
@@ -163,10 +197,13 @@ static int sql_run(struct settings *base)
     struct sql_backend *backend = local ? sql_local_open(settings) : sql_broker_open(settings);
     interrupt_open(&interrupt);
     backend->interrupt = &interrupt;
+    backend->workbook = settings->xlsx ? workbook_create(write_workbook, NULL) : NULL;
     int code = arguments->count ? sql_execute_all(backend, bytes_text(arguments->items[0]), false)
                : settings->file ? execute_file(backend, settings->file)
                : isatty(STDIN_FILENO) ? sql_shell_run(backend)
                                       : execute_file(backend, "-");
+    if (backend->workbook)
+        code = close_workbook(base, backend->workbook, code);
     backend->close(backend);
     interrupt_close(&interrupt);
     return code;

@@ -14,11 +14,12 @@
 #include "protocol/base/bytes.h"
 #include "tools/client/interrupt.h"
 #include "tools/client/session.h"
+#include "tools/client/workbook.h"
 
 struct sql_settings {
     struct common common; /* of a Kafka client; `json` is the format */
     const char *socket, *file;
-    bool csv;
+    bool csv, xlsx;
     int64_t memory_mb;
 };
 
@@ -30,12 +31,14 @@ enum sql_output {
     OUTPUT_TABLE,
     OUTPUT_JSON,
     OUTPUT_CSV,
+    OUTPUT_WORKBOOK,
     OUTPUT_KEPT, /* print nothing; the caller reads `cells` */
 };
 
 /* Prints the rows of one statement. A zeroed struct is valid. */
 struct sql_printer {
     enum sql_output output;
+    struct workbook *workbook; /* of OUTPUT_WORKBOOK */
     char **names, **types;
     size_t column_count;
     char **cells; /* of OUTPUT_TABLE and OUTPUT_KEPT, row by row; an element can be NULL */
@@ -47,8 +50,8 @@ struct sql_printer {
 
 /* Set the columns, a JSON array of {"name", "type"}. */
 void sql_print_columns(struct sql_printer *printer, struct bytes columns);
-/* Print rows, a JSON array of arrays. */
-void sql_print_rows(struct sql_printer *printer, struct bytes rows);
+/* Print rows, a JSON array of arrays. Returns false if the workbook can take no more. */
+bool sql_print_rows(struct sql_printer *printer, struct bytes rows);
 /* Print the message of a statement without rows; only for people. */
 void sql_print_message(const struct sql_printer *printer, const char *message);
 /* Print what is kept to align the columns. */
@@ -60,7 +63,8 @@ void sql_print_done(struct sql_printer *printer);
 struct sql_backend {
     const struct sql_settings *settings;
     struct interrupt *interrupt;
-    bool quiet; /* print no errors */
+    struct workbook *workbook; /* with --xlsx */
+    bool quiet;                /* print no errors */
     /* Execute the first statement of a text, and print its rows. *ret_end: where the next one
      * begins. Returns an exit code, after printing the error. */
     int (*execute)(struct sql_backend *backend, struct bytes text, struct sql_printer *printer,

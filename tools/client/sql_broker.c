@@ -99,7 +99,7 @@ static int print_pages(
     for (;;) {
         read_page(response, &page);
         sql_print_columns(printer, page.columns);
-        sql_print_rows(printer, page.rows);
+        bool full = !sql_print_rows(printer, page.rows);
         char *id = text_of(page.next);
         if (!*id) {
             mem_free(id);
@@ -110,10 +110,10 @@ static int print_pages(
         char *path = control_path("/v1/sql/", id, "");
         mem_free(id);
         out_done(response);
-        int code = interrupt_happened(interrupt)
+        int code = full || interrupt_happened(interrupt)
                        ? EXIT_INTERRUPTED
                        : control_request_text(&control, "POST", path, json_object(), response);
-        if (interrupt_happened(interrupt)) {
+        if (full || interrupt_happened(interrupt)) {
             cancel(broker, path);
             code = EXIT_INTERRUPTED;
         } else if (code) {
@@ -178,7 +178,8 @@ static void close_broker(struct sql_backend *backend)
 struct sql_backend *sql_broker_open(const struct sql_settings *settings)
 {
     struct broker_backend *broker = mem_zalloc(1, sizeof(*broker));
-    broker->backend = (struct sql_backend){ settings, NULL, false, execute, close_broker };
+    broker->backend =
+        (struct sql_backend){ .settings = settings, .execute = execute, .close = close_broker };
     broker->socket = control_socket_path(settings->socket);
     return &broker->backend;
 }

@@ -93,7 +93,8 @@ static bool print_row(void *context, const struct sql_value *values)
     out_text(&selecting->row, "[");
     sql_page_row(&selecting->row, query->columns, values, query->column_count, false);
     out_text(&selecting->row, "]");
-    sql_print_rows(selecting->printer, bytes_of(selecting->row.data, selecting->row.len));
+    if (!sql_print_rows(selecting->printer, bytes_of(selecting->row.data, selecting->row.len)))
+        atomic_store(&selecting->run.cancelled, true);
     return true;
 }
 
@@ -383,6 +384,7 @@ static void close_local(struct sql_backend *backend)
 struct sql_backend *sql_local_open(const struct sql_settings *settings)
 {
     struct local_backend *local = mem_zalloc(1, sizeof(*local));
-    local->backend = (struct sql_backend){ settings, NULL, false, execute, close_local };
+    local->backend =
+        (struct sql_backend){ .settings = settings, .execute = execute, .close = close_local };
     return &local->backend;
 }

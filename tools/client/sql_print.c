@@ -1,4 +1,4 @@
-/* sql_print.c - prints rows as a table, as JSON lines or as CSV. See sql.h. */
+/* sql_print.c - prints rows as a table, as JSON lines, as CSV or into a workbook. See sql.h. */
 #include <stdio.h>
 
 #include "processors/sql/formats/json.h"
@@ -48,6 +48,44 @@ void sql_print_columns(struct sql_printer *printer, struct bytes columns)
             *(json_string_is(&name, bytes_text("name")) ? &printer->names[at]
                                                         : &printer->types[at]) = value_text(value);
     }
+    if (printer->output != OUTPUT_WORKBOOK)
+        return;
+    workbook_sheet(printer->workbook);
+    workbook_row(printer->workbook);
+    for (size_t i = 0; i < printer->column_count; i++)
+        workbook_text(printer->workbook, bytes_text_or_null(printer->names[i]));
+}
+
+/* ---- workbooks ------------------------------------------------------------------------------- */
+
+static void add_cell(struct workbook *book, struct bytes value, const char *type)
+{
+    struct json_string string;
+    const char *at = (const char *)value.data;
+    if (*at == 'n') {
+        workbook_empty(book);
+    } else if (*at == 't' || *at == 'f') {
+        workbook_boolean(book, *at == 't');
+    } else if (*at == '-' || (*at >= '0' && *at <= '9')) {
+        workbook_number(book, value, !type || strcmp(type, "DOUBLE") != 0);
+    } else if (*at == '"' && json_read_string(at + 1, at + value.len, &string)) {
+        char *text = mem_alloc(string.raw.len + 1);
+        workbook_text(book, bytes_of(text, json_unescape(string.raw, text)));
+        mem_free(text);
+    } else {
+        workbook_text(book, value);
+    }
+}
+
+static void add_workbook_row(const struct sql_printer *printer, struct bytes row)
+{
+    struct json_iter iter;
+    struct json_string name;
+    struct bytes value;
+    size_t i = 0;
+    workbook_row(printer->workbook);
+    for (bool more = json_open(&iter, row); more && json_next(&iter, &name, &value); i++)
+        add_cell(printer->workbook, value, i < printer->column_count ? printer->types[i] : NULL);
 }
 
 /* ---- CSV ------------------------------------------------------------------------------------- */
@@ -167,22 +205,25 @@ static void keep_row(struct sql_printer *printer, struct bytes row)
 
 /* ---- all forms ------------------------------------------------------------------------------- */
 
-void sql_print_rows(struct sql_printer *printer, struct bytes rows)
+bool sql_print_rows(struct sql_printer *printer, struct bytes rows)
 {
     struct json_iter iter;
     struct json_string name;
     struct bytes row;
     if (!json_open(&iter, rows))
-        return;
+        return true;
     while (json_next(&iter, &name, &row)) {
         printer->rows++;
         if (printer->output == OUTPUT_TABLE || printer->output == OUTPUT_KEPT)
             keep_row(printer, row);
         else if (printer->output == OUTPUT_JSON)
             print_json_row(printer, row);
+        else if (printer->output == OUTPUT_WORKBOOK)
+            add_workbook_row(printer, row);
         else
             print_csv(printer, row);
     }
+    return !printer->workbook || !workbook_error(printer->workbook);
 }
 
 void sql_print_message(const struct sql_printer *printer, const char *message)
