@@ -7,6 +7,8 @@
 
 #include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "storage/check.h"
+#include "storage/manifest.h"
 #include "storage/platform/disk_memory.h"
 #include "storage/platform/disk_parents.h"
 
@@ -30,15 +32,20 @@ static int choose_disk(const struct broker_config *config, struct platform *plat
     return status;
 }
 
+static bool has_file(const char *dir, const char *name)
+{
+    char *path = mem_printf("%s/%s", dir, name);
+    bool found = access(path, F_OK) == 0;
+    mem_free(path);
+    return found;
+}
+
 /* Refuse a data directory of Apache Kafka, whose files look similar. Otherwise create the parents
  * of the data directory. */
 static int check_dir(const struct broker_config *config, struct platform *platform)
 {
     const char *dir = config->log_dir;
-    char *foreign = mem_printf("%s/meta.properties", dir);
-    bool found = access(foreign, F_OK) == 0;
-    mem_free(foreign);
-    if (found) {
+    if (has_file(dir, "meta.properties")) {
         platform_log(platform, LOG_ERROR,
             "%s is a data directory of Apache Kafka; set log.dirs to another one", dir);
         return -EEXIST;
@@ -53,11 +60,27 @@ static int check_dir(const struct broker_config *config, struct platform *platfo
  * in its path, which are others if the path is a link. */
 static void sync_real_parent(const char *dir, struct disk *disk)
 {
-    char *format = mem_printf("%s/millrace.format", dir), *parent = mem_printf("%s/..", dir);
-    if (access(format, F_OK) < 0)
-        (void)disk->table->sync_dir(disk, parent); /* `dir` may not exist yet */
+    char *parent = mem_printf("%s/..", dir);
+    (void)disk->table->sync_dir(disk, parent); /* `dir` may not exist yet */
     mem_free(parent);
-    mem_free(format);
+}
+
+/* Refuse a partial copy of a backup that has no manifest: an older version wrote it, or the copy
+ * lacks the manifest, too. Each start leaves a lock file, so a directory without one is a copy. */
+static int check_copy(const struct broker_config *config, struct platform *platform)
+{
+    const char *dir = config->log_dir;
+    if (config->accept_loss || has_file(dir, "lock") || has_file(dir, MANIFEST_FILE))
+        return 0;
+    char *path = storage_find_incomplete_file(dir, platform->disk);
+    if (!path)
+        return 0;
+    platform_log(platform, LOG_ERROR,
+        "%s is an incomplete backup or copy: %s is missing or too short; copy it again, or start "
+        "with --accept-loss",
+        dir, path);
+    mem_free(path);
+    return -EUCLEAN;
 }
 
 int server_disk_open(const struct broker_config *config, struct platform *platform)
@@ -67,7 +90,10 @@ int server_disk_open(const struct broker_config *config, struct platform *platfo
     int status = check_dir(config, platform);
     if (!status)
         status = choose_disk(config, platform);
-    if (!status)
-        sync_real_parent(config->log_dir, platform->disk);
-    return status;
+    if (status)
+        return status;
+    if (has_file(config->log_dir, DATA_FORMAT_FILE))
+        return check_copy(config, platform);
+    sync_real_parent(config->log_dir, platform->disk);
+    return 0;
 }

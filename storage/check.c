@@ -324,3 +324,45 @@ int storage_check(
     *ret = check.totals;
     return status;
 }
+
+/* ---- only the sizes -------------------------------------------------------------------------- */
+
+static void check_ignore_message(void *context, enum log_level level, const char *line)
+{
+}
+
+static char *check_find_incomplete_segment(const struct check *check, const struct log *log)
+{
+    for (size_t i = 0; i < log->body->segment_count; i++) {
+        const struct segment *segment = log->body->segments[i];
+        struct disk_file *file;
+        uint64_t size = 0;
+        char *path = log_segment_path(segment);
+        int status = check->disk->table->open(check->disk, path, DISK_READ, &file);
+        if (status == 0) {
+            status = check->disk->table->size(file, &size);
+            check->disk->table->close(file);
+        }
+        if (((status == 0 || status == -ENOENT) && size < segment->meta.size) ||
+            (segment->too_short && segment->loaded_end_offset > log->start_offset))
+            return path;
+        mem_free(path);
+    }
+    return NULL;
+}
+
+char *storage_find_incomplete_file(const char *dir, struct disk *base)
+{
+    struct check check = { .events = &(struct check_events){ .say = check_ignore_message } };
+    char *path = NULL;
+    check_open(&check, base);
+    if (check_open_storage(&check, dir, false) == 0) {
+        struct topic *topic = NULL;
+        while (!path && (topic = storage_topic_next(check.storage, topic))) {
+            for (int32_t i = 0; !path && i < topic->log_count; i++)
+                path = check_find_incomplete_segment(&check, topic->logs[i]);
+        }
+    }
+    check_close(&check);
+    return path;
+}

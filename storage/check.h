@@ -66,4 +66,8 @@ struct check_totals {
 int storage_check(const char *dir, struct disk *base, const struct check_events *events,
     struct check_totals *ret) MUST_CHECK;
 
+/* Look for a segment file that the recovered state needs, but that is missing or too short. Returns
+ * its path, which the caller frees, or NULL: there is none, or the recovery fails. Logs nothing. */
+char *storage_find_incomplete_file(const char *dir, struct disk *base) MUST_CHECK;
+
 #endif

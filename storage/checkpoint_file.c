@@ -125,6 +125,24 @@ int checkpoint_file_read(struct disk *disk, const char *dir, struct checkpoint_h
     return best;
 }
 
+bool checkpoint_file_read_first(struct disk *disk, const char *dir, struct out *ret_body)
+{
+    struct checkpoint_header header;
+    struct disk_file *file;
+    uint8_t head[CHECKPOINT_HEADER_SIZE] = { 0 };
+    size_t len;
+    char *path = checkpoint_file_path(dir, 1);
+    bool first = disk->table->open(disk, path, DISK_READ, &file) == 0;
+    if (first) { /* look at the generation, because the body of a later one can be large */
+        first =
+            disk->table->read(file, 0, head, sizeof(head), &len) == 0 && le_get64(head + 16) == 1;
+        disk->table->close(file);
+    }
+    first = first && checkpoint_file_load(disk, path, &header, ret_body) == 0 && ret_body->len > 0;
+    mem_free(path);
+    return first;
+}
+
 int checkpoint_file_rewrite(struct disk *disk, const char *dir, uint64_t generation)
 {
     char *path = checkpoint_file_path(dir, generation);

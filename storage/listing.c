@@ -15,6 +15,15 @@ int listing_read(struct listing *listing, struct disk *disk, const char *path)
     return disk->table->list(disk, path, add_name, listing);
 }
 
+bool listing_has(const struct listing *listing, const char *name)
+{
+    for (size_t i = 0; i < listing->count; i++) {
+        if (strcmp(listing->names[i], name) == 0)
+            return true;
+    }
+    return false;
+}
+
 void listing_done(struct listing *listing)
 {
     for (size_t i = 0; i < listing->count; i++)

@@ -15,6 +15,7 @@ struct listing {
 /* Add the names in a directory, in any order. Returns 0 or -errno. Call listing_done in any
  * case. */
 int listing_read(struct listing *listing, struct disk *disk, const char *path);
+bool listing_has(const struct listing *listing, const char *name);
 void listing_done(struct listing *listing);
 
 #endif

@@ -2,7 +2,7 @@
  * See recovery.h.
  *
  *  1. Lock the directory and check its format. A new directory gets its first checkpoint file, with
- *     the cluster id, and then its format file.
+ *     the cluster id, and then its format file. A backup is compared with its manifest.
  *  2. Load the newest valid checkpoint.
  *  3. Replay the write-ahead log from the checkpoint's position on, with the functions of a normal
  *     commit. Record batches are written to their segments at once, and overwrite the bytes that
@@ -34,10 +34,13 @@
 #include "storage/checkpoint_file.h"
 #include "storage/listing.h"
 #include "storage/loss_report.h"
+#include "storage/manifest.h"
+#include "storage/mixture.h"
 #include "storage/platform/disk_parents.h"
 #include "storage/platform/disk_rewrite.h"
 #include "storage/reserve.h"
 #include "storage/resize.h"
+#include "storage/restore.h"
 #include "storage/storage_internal.h"
 #include "storage/wal/durability_rules.h"
 
@@ -130,6 +133,23 @@ static int directory_list(struct recovery *recovery)
         qsort(recovery->files.names, recovery->files.count, sizeof(*recovery->files.names),
             recovery_compare_names);
     return status;
+}
+
+/* Refuse a directory into which a backup has not arrived completely. */
+static int directory_is_complete(const struct recovery *recovery)
+{
+    const struct storage *storage = recovery->storage;
+    if (recovery_has_name(recovery, RESTORE_NEW))
+        platform_log(storage->platform, LOG_ERROR,
+            "the restore of a backup to %s was interrupted: run `millrace storage restore` again",
+            storage->dir);
+    else if (recovery_has_name(recovery, MANIFEST_FILE) &&
+             !recovery_has_name(recovery, DATA_FORMAT_FILE))
+        platform_log(storage->platform, LOG_ERROR,
+            "%s is an incomplete backup: " DATA_FORMAT_FILE " is missing", storage->dir);
+    else
+        return 0;
+    return -EPROTO;
 }
 
 /* ---- a new data directory -------------------------------------------------------------------- */
@@ -334,7 +354,7 @@ static int recovery_load_checkpoint(struct recovery *recovery, bool *ret_clean)
         platform_log(storage->platform, LOG_ERROR,
             "%s: can't read a checkpoint (meta.a, meta.b): %s", storage->dir,
             status == -EUCLEAN ? "damaged" : c_strerror(-status));
-    return status;
+    return status < 0 ? status : mixture_check_checkpoints(storage);
 }
 
 /* ---- replay ---------------------------------------------------------------------------------- */
@@ -577,6 +597,8 @@ static int recovery_replay(struct recovery *recovery, const struct wal_events *e
     if (found.lost)
         checkpoint_request(storage);
     if (status == 0)
+        status = mixture_check_wal(storage, &found);
+    if (status == 0)
         status = replay_flush_all(recovery);
     if (status == 0)
         status = writeback_truncate_files(storage);
@@ -726,6 +748,8 @@ static int recovery_open(struct recovery *recovery, const struct wal_events *eve
         status = recovery->disk->table->sync_dir(recovery->disk, storage->dir);
     if (status == 0)
         status = directory_list(recovery);
+    if (status == 0)
+        status = directory_is_complete(recovery);
     if (status < 0)
         return status;
     char format[FORMAT_TEXT_MAX + 1] = { 0 };
@@ -738,11 +762,12 @@ static int recovery_open(struct recovery *recovery, const struct wal_events *eve
         return status;
     /* The format file is written last. If it is empty or incomplete and there are no write-ahead
      * files, the creation of the directory was interrupted. */
-    bool fresh = format_is_incomplete(format) && !directory_was_used(recovery), clean = fresh;
-    if (!fresh)
-        status = format_check(storage, format);
-    else
-        status = directory_create(recovery);
+    bool backup = recovery_has_name(recovery, MANIFEST_FILE);
+    bool fresh = !backup && format_is_incomplete(format) && !directory_was_used(recovery);
+    bool clean = fresh;
+    status = fresh ? directory_create(recovery) : format_check(storage, format);
+    if (status == 0 && backup)
+        status = mixture_check_manifest(storage);
     /* Free the entries that directory_create has added. The checkpoint file, which is loaded next,
      * contains them. */
     if (status == 0 && fresh)

@@ -5,6 +5,7 @@
  *     DIR/lock             locked while a process uses the directory
  *     DIR/millrace.format  STORAGE_FORMAT and a newline. This file is created last, so a directory
  *                          without it is new
+ *     DIR/millrace.backup  only in a backup before its first start (manifest.h)
  *     DIR/meta.a, meta.b   checkpoints (checkpoint_file.h)
  *     DIR/wal/             the write-ahead log (wal.h)
  *     DIR/reserve          a file that keeps disk space free for emergencies (reserve.h)

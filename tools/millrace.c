@@ -45,7 +45,7 @@ static const char help[] =
     "  bench                 Measure the throughput and latency of a broker under load.\n"
     "  console               Show topics, records, groups and processors on a web page.\n"
     "  process               Load, list, unload and create stream processors.\n"
-    "  storage               Check the data directory of a stopped broker.\n"
+    "  storage               Copy and verify the data: storage backup, restore and check.\n"
     "  users                 List, create and delete users that log in with SCRAM.\n"
     "  acls                  List, add and remove access rules.\n"
     "\n"
@@ -81,7 +81,7 @@ static const struct command groups[] = {
         .commands = process_commands },
     { .name = "storage",
         .synopsis = "COMMAND",
-        .summary = "Check the data directory of a stopped broker.",
+        .summary = "Back up, restore and check the data of a broker.",
         .commands = storage_commands },
     { .name = "users",
         .synopsis = "COMMAND",

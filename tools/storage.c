@@ -1,6 +1,7 @@
 /*
  * storage.c - `millrace storage check` verifies a data directory without changing it
- * (storage/check.h), and `millrace storage backup` lets the running broker copy its data.
+ * (storage/check.h), `millrace storage backup` lets the running broker copy its data, and `millrace
+ * storage restore` puts such a copy back (storage/restore.h).
  *
  * Results of the check are printed as soon as they are found. With --json they are printed as one
  * object at the end. Messages of the recovery go to standard error and, with --json, also into this
@@ -9,33 +10,46 @@
 #include "tools/storage.h"
 
 #include <errno.h>
+#include <grp.h>
 #include <inttypes.h>
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "protocol/base/mem.h"
 #include "protocol/base/terminal.h"
 #include "storage/check.h"
+#include "storage/platform/disk_parents.h"
+#include "storage/restore.h"
 #include "tools/print_json.h"
 #include "tools/process_request.h"
 
 struct storage_settings {
     struct settings settings;
     const char *data_dir;
-    bool json;
+    bool json, replace, accept_loss;
 };
 
 #define FIELD(member) offsetof(struct storage_settings, member)
+#define DATA_DIR_HELP                                                                              \
+    "the data directory, log.dirs of the broker (default: /var/lib/millrace (root) or\n"           \
+    "~/.local/share/millrace)"
 static const struct option check_options[] = {
-    { 'd', "data-dir", "DIR",
-        "the data directory, log.dirs of the broker (default: /var/lib/millrace (root) or\n"
-        "~/.local/share/millrace)",
-        NULL, OPTION_TEXT, FIELD(data_dir), 0, 0 },
+    { 'd', "data-dir", "DIR", DATA_DIR_HELP, NULL, OPTION_TEXT, FIELD(data_dir), 0, 0 },
     { 0, "json", NULL, "print JSON", NULL, OPTION_SWITCH, FIELD(json), 0, 0 },
     { 0 },
 };
+static const struct option restore_options[] = {
+    { 'd', "data-dir", "DIR", DATA_DIR_HELP, NULL, OPTION_TEXT, FIELD(data_dir), 0, 0 },
+    { 0, "replace", NULL, "move the data that DIR has now to DIR/replaced.N", NULL, OPTION_SWITCH,
+        FIELD(replace), 0, 0 },
+    { 0, "accept-loss", NULL, "restore a damaged or incomplete backup as it is", NULL,
+        OPTION_SWITCH, FIELD(accept_loss), 0, 0 },
+    { 0 },
+};
+#undef DATA_DIR_HELP
 #undef FIELD
 
 struct printer {
@@ -234,6 +248,67 @@ static int backup_run(struct settings *common)
     return code;
 }
 
+/* ---- restore ------------------------------------------------------------------------------- */
+
+static void restore_said(void *context, enum log_level level, const char *line)
+{
+    command_error(context, "%s", line);
+}
+
+/* Let root continue as the owner of the data directory, so that the broker can use the files. */
+static int become_owner(const struct settings *settings, const char *dir)
+{
+    struct stat info;
+    if (geteuid() != 0 || stat(dir, &info) < 0 || info.st_uid == 0)
+        return 0;
+    command_error(settings, "working as user %u, who owns %s", (unsigned)info.st_uid, dir);
+    return setgroups(0, NULL) < 0 || setgid(info.st_gid) < 0 || setuid(info.st_uid) < 0 ? -errno
+                                                                                        : 0;
+}
+
+/* Return the real path of a directory, or NULL after an error message. */
+static char *resolve(const struct settings *settings, const char *dir, bool create)
+{
+    int status = create ? disk_make_parents(dir) : 0;
+    char *real = status ? NULL : disk_real_path(dir);
+    if (!real)
+        command_error(settings, "%s: %s", dir, strerrordesc_np(status ? -status : errno));
+    return real;
+}
+
+static int restore_between(struct storage_settings *settings, const char *backup, const char *dir)
+{
+    struct settings *common = &settings->settings;
+    struct restore_config config = { backup, dir, settings->replace, settings->accept_loss,
+        restore_said, common };
+    struct disk *disk;
+    int status = become_owner(common, dir);
+    if (status == 0)
+        status = disk_plain_create(&disk);
+    if (status) {
+        command_error(common, "%s: %s", dir, strerrordesc_np(-status));
+        return EXIT_FAILED;
+    }
+    status = storage_restore(disk, &config);
+    disk->table->destroy(disk);
+    if (status == 0)
+        terminal_print("restored %s to %s\n", backup, dir);
+    return status < 0 ? EXIT_FAILED : EXIT_DONE;
+}
+
+static int restore_run(struct settings *common)
+{
+    struct storage_settings *settings = container_of(common, struct storage_settings, settings);
+    char *given = directory_of(settings);
+    char *backup = resolve(common, common->arguments.items[0], false);
+    char *dir = backup ? resolve(common, given, true) : NULL;
+    int code = dir ? restore_between(settings, backup, dir) : EXIT_FAILED;
+    mem_free(dir);
+    mem_free(backup);
+    mem_free(given);
+    return code;
+}
+
 const struct command storage_commands[] = {
     { .name = "backup",
         .synopsis = "DIR [OPTION]...",
@@ -241,7 +316,7 @@ const struct command storage_commands[] = {
         .details =
             "The broker writes the copy, so DIR is a path on its machine, in a directory where\n"
             "its user may write. It contains everything that was acknowledged when the command\n"
-            "began. Start a broker with log.dirs=DIR to use it.\n"
+            "began. `millrace storage restore` puts it back.\n"
             "\n"
             "Examples:\n"
             "  millrace storage backup /backup/monday\n",
@@ -250,6 +325,21 @@ const struct command storage_commands[] = {
         .arguments_max = 1,
         .settings_size = sizeof(struct process_settings),
         .run = backup_run },
+    { .name = "restore",
+        .synopsis = "BACKUP [OPTION]...",
+        .summary = "Put a backup into the data directory of a stopped broker.",
+        .details =
+            "Copies and verifies BACKUP before it touches the data in DIR, so the disk needs room\n"
+            "for both. It deletes nothing and does not change BACKUP. If it is interrupted, no\n"
+            "broker starts on DIR until you have run it again. Root works as the owner of DIR.\n"
+            "\n"
+            "Examples:\n"
+            "  millrace storage restore /backup/monday --data-dir /var/lib/millrace --replace\n",
+        .own = restore_options,
+        .arguments_min = 1,
+        .arguments_max = 1,
+        .settings_size = sizeof(struct storage_settings),
+        .run = restore_run },
     { .name = "check",
         .synopsis = "[OPTION]...",
         .summary = "Read and verify all of a data directory and report damage. Writes nothing.",

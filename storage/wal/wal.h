@@ -128,6 +128,8 @@ struct wal_recovery_result {
     uint64_t damaged;     /* number of records that were replayed as damaged */
     /* A part of the log is missing or damaged, and accept_loss let the start continue. */
     bool lost;
+    /* The log ends below `from`, and nothing was ever written after this end. */
+    bool older_than_checkpoint;
 };
 
 /* Opens the log in config.dir, or creates it, and replays it from `from` on. `from` is the last

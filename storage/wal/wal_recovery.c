@@ -836,6 +836,16 @@ static void recovery_log_discarded(const struct wal_recovery *recovery)
         recovery_file_position(recovery, walk->end));
 }
 
+static bool recovery_is_older_than_checkpoint(const struct wal_recovery *recovery)
+{
+    static const uint8_t unwritten[WAL_HEADER_SIZE];
+    const struct walk *walk = &recovery->walk;
+    return !recovery->result.lost && walk->end < recovery->from && walk->next_lsn == walk->end &&
+           recovery->search.tail <= walk->end &&
+           walk->loaded > recovery_file_position(recovery, walk->end) &&
+           memcmp(recovery_ring_at(recovery, walk->end), unwritten, sizeof(unwritten)) == 0;
+}
+
 /* Sets the state of all slots. Closes files that must be prepared again before use. */
 static void recovery_set_slot_states(struct wal_recovery *recovery)
 {
@@ -908,6 +918,7 @@ int wal_recover(struct wal_files *files, uint8_t *ring, uint64_t from, bool acce
     recovery_log_discarded(&recovery);
     recovery_set_slot_states(&recovery);
     recovery.result.torn_lsn = recovery.walk.end;
+    recovery.result.older_than_checkpoint = recovery_is_older_than_checkpoint(&recovery);
     *ret_result = recovery.result;
     *ret_end = (struct wal_log_end){
         .end = recovery.walk.end,

@@ -48,6 +48,7 @@ unit_tests = {
   'protocol/url_passwords': [protocol_dep],
   'protocol/uuid': [protocol_dep],
   'storage/backup': [storage_test_dep],
+  'storage/backup_restore': [storage_test_dep],
   'storage/check': [storage_test_dep],
   'storage/cleaner_filter': [storage_dep],
   'storage/compaction': [storage_test_dep],

@@ -13,8 +13,9 @@ CLIENT = ["topics list", "topics create", "topics describe", "topics alter", "to
           "mirror"]
 PROCESS = ["process list", "process load", "process run", "process rewind", "process unload", "process skip",
            "process show", "process query"]
-LEAVES = [*CLIENT, *PROCESS, "process new", "process test", "storage backup", "storage check", "top", "bench",
-          "users list", "users create", "users delete", "acls list", "acls add", "acls remove"]
+LEAVES = [*CLIENT, *PROCESS, "process new", "process test", "storage backup", "storage restore",
+          "storage check", "top", "bench", "users list", "users create", "users delete", "acls list",
+          "acls add", "acls remove"]
 GROUPS = ["topics", "groups", "process", "storage", "users", "acls"]
 
 

@@ -29,6 +29,7 @@ restart_tests = {
   'kill9_sql': 600,
   'many_partitions': 300,
   'power_cut': 300,
+  'restore': 300,
 }
 foreach name, seconds : fault_tests + restart_tests
   test(name, python, args: files(name + '.py'), suite: name in restart_tests ? ['wire', 'restarts'] : ['wire'],

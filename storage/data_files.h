@@ -1,0 +1,56 @@
+/*
+ * data_files.h - lists, copies and removes the files that hold the data of a directory: for backups
+ * and restores. All functions block. Names are relative to the directory, such as "wal/0000.wal".
+ */
+#ifndef STORAGE_DATA_FILES_H
+#define STORAGE_DATA_FILES_H
+
+#include <stdatomic.h>
+
+#include "storage/listing.h"
+
+#define DATA_FORMAT_FILE "millrace.format"
+
+/* Return whether an entry of a data directory is a checkpoint, or a directory with data. */
+bool data_is_checkpoint(const char *name);
+bool data_is_directory(const char *name);
+/* Add the names of the checkpoints and of all files in directories with data. */
+int data_files_list(struct listing *listing, struct disk *disk, const char *dir) MUST_CHECK;
+/* Remove everything in `dir`. Errors are ignored. */
+void data_files_clear(struct disk *disk, const char *dir);
+
+struct data_file {
+    char *name;
+    uint64_t size, hash;
+};
+
+/* Set the size of a file, and with `hash` also its hash. */
+int data_file_measure(
+    struct data_file *file, struct disk *disk, const char *dir, bool hash) MUST_CHECK;
+
+/* Zeroed: an empty list. */
+struct data_files {
+    struct data_file *items;
+    size_t count, capacity;
+};
+
+/* Add a file; the list takes over its name. */
+void data_files_add(struct data_files *files, struct data_file file);
+void data_files_done(struct data_files *files);
+
+struct data_copy {
+    struct disk *from, *to;
+    const char *from_dir, *to_dir;
+    atomic_bool stop;         /* another thread sets it to end the copy with -ECANCELED */
+    struct data_files copied; /* the owner frees it */
+};
+
+/* Copy and sync the checkpoints and the write-ahead log. */
+int data_copy_state(struct data_copy *copy) MUST_CHECK;
+/* Copy and sync the directories of the logs and plugins. */
+int data_copy_logs(struct data_copy *copy) MUST_CHECK;
+/* Write the manifest (manifest.h), and last DATA_FORMAT_FILE, without which a start refuses the
+ * copy. Then the copy is durable, with its name. */
+int data_copy_finish(struct data_copy *copy) MUST_CHECK;
+
+#endif

@@ -1,0 +1,34 @@
+/*
+ * restore.h - puts a backup into a data directory, for `millrace storage restore`.
+ *
+ *  1. Copy the backup to DIR/restore.new and verify the copy.
+ *  2. Move the data of DIR to DIR/restore.old, and rename that to DIR/replaced.N.
+ *  3. Move the copy into DIR, and remove DIR/restore.new.
+ *
+ * A start refuses a directory with restore.new, so no broker sees a state in between. After an
+ * interruption at any point, the same steps lead to the same result. Only restore.new is ever
+ * deleted. Everything happens inside DIR, which may be a mount point.
+ */
+#ifndef STORAGE_RESTORE_H
+#define STORAGE_RESTORE_H
+
+#include "storage/platform/platform.h"
+
+#define RESTORE_NEW "restore.new"
+
+struct restore_config {
+    const char *backup, *dir; /* without links, "." and ".."; `dir` is created if it is missing */
+    bool replace;             /* data in `dir` may be moved aside */
+    bool accept_loss;         /* restore a damaged backup, too */
+    /* Receives the reason of each error, and with LOG_INFO where the old data is now. */
+    void (*say)(void *context, enum log_level level, const char *line);
+    void *context;
+};
+
+/* Restore a backup, or the directory of a stopped broker. Blocks. -EEXIST: `dir` has data and
+ * `replace` is off; -EBUSY: a broker uses one of the directories; -EUCLEAN: the backup is damaged,
+ * incomplete or a mixture; -EINVAL: a directory is of the wrong kind; or the error of a system
+ * call. */
+int storage_restore(struct disk *disk, const struct restore_config *config) MUST_CHECK;
+
+#endif
