@@ -40,15 +40,16 @@ static void expect_no_standard_files(void)
 TEST(program_state, no_file_takes_the_place_of_closed_standard_descriptors)
 {
     static char large[2 << 20]; /* it gets a file of its own */
+    static const char program[] = "processors.program=" PLUGINS "/../../../../millrace";
     char log_dirs[] = "log.dirs=/tmp/millrace-standard-XXXXXX";
     const char *directory = mkdtemp(strchr(log_dirs, '/'));
     int saved = fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, 3);
     cr_assert(directory && saved >= 0);
     close_standard_files();
-    millrace_broker *broker = open_with(
-        LIST(log_dirs, "listeners=PLAINTEXT://127.0.0.1:0", "message.max.bytes=3000000",
-            "log.segment.bytes=1048576", "processors.program=" PLUGINS "/../../../../millrace"),
-        NULL);
+    millrace_broker *broker =
+        open_with(LIST(log_dirs, "listeners=PLAINTEXT://127.0.0.1:0", "message.max.bytes=3000000",
+                      "log.segment.bytes=1048576", program),
+            NULL);
     expect_no_standard_files();
     close_standard_files();
     millrace_reader *reader = reader_of(broker, LIST("quiet"), NULL);
@@ -130,10 +131,8 @@ TEST(program_state, errors_name_the_limit_of_locked_memory)
         cr_assert(lock_memory(MCL_FUTURE));
         refused += !works_with_locked_memory();
     }
-#if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__) && !defined(__clang__)
-    cr_assert(refused); /* sanitizers ignore mlockall */
-#endif
-    (void)refused;
+    bool is_ignored = mlockall(0) == 0; /* by a sanitizer; the kernel refuses these flags */
+    cr_assert(refused || is_ignored);
 }
 
 /* ---- threads --------------------------------------------------------------------------------- */
