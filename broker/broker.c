@@ -139,6 +139,7 @@ static int open_parts(struct broker *broker)
     if (status)
         return status;
     broker->internal_topics = internal_topics_create(broker);
+    const struct broker_config *at_start = broker->config;
     broker->dynamic_config =
         dynamic_config_create(broker->storage, broker->platform, &broker->config);
     broker->credentials = credentials_create(broker->config);
@@ -176,6 +177,8 @@ static int open_parts(struct broker *broker)
     };
     broker->processors =
         processors_create(&processors, broker->platform, broker->storage, broker->workers);
+    broker_config_each_secret_path(at_start, processors_hide_path, broker->processors);
+    broker_config_each_secret_path(broker->config, processors_hide_path, broker->processors);
     processors_start(broker->processors);
     return 0;
 }

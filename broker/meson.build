@@ -30,6 +30,7 @@ broker_sources = files(
   'config/config_print.c',
   'config/config_rules.c',
   'config/config_sasl.c',
+  'config/config_secret_paths.c',
   'config/config_sources.c',
   'config/config_value.c',
   'config/dynamic_config.c',

@@ -7,8 +7,10 @@
 #include "broker/serve.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "broker/config/config.h"
@@ -224,6 +226,54 @@ static void set_from_all_sources(
             bytes_text(options->disk), report);
 }
 
+/* Note a path with secrets if it is a file or a directory. */
+PRINTF_LIKE(2, 3)
+static void note_secret(struct broker_config *config, const char *format, ...)
+{
+    char path[PATH_MAX], real[PATH_MAX];
+    struct stat file;
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(path, sizeof(path), format, arguments);
+    va_end(arguments);
+    if (!realpath(path, real) || stat(real, &file) < 0 ||
+        !(S_ISREG(file.st_mode) || S_ISDIR(file.st_mode)))
+        return;
+    broker_config_add_secret_path(config, real);
+    /* A link may get another target; but /dev/stdin is another file in each process. */
+    if (!starts_with(path, "/dev/") && !starts_with(path, "/proc/"))
+        broker_config_add_secret_path(config, path);
+}
+
+/* Note the files with passwords or keys that no key of the configuration names. */
+static void note_secrets(struct broker_config *config, const struct serve_options *options)
+{
+    static const char jaas[] = "-Djava.security.auth.login.config=";
+    const char *java = getenv("KAFKA_OPTS"), *profile = getenv("MILLRACE_PROFILE");
+    const char *home = getenv("HOME"), *settings = getenv("XDG_CONFIG_HOME");
+    if (options->secure)
+        note_secret(config, "%s", options->secure);
+    if (options->file) {
+        const char *slash = strrchr(options->file, '/');
+        note_secret(config, "%s", options->file);
+        /* It may be that of a secure directory, without --secure. */
+        for (const char *const *name = secure_setup_secrets; *name; name++)
+            note_secret(config, "%.*s%s", slash ? (int)(slash + 1 - options->file) : 0,
+                options->file, *name);
+    }
+    if (java && (java = strstr(java, jaas))) {
+        java += strlen(jaas) + strspn(java + strlen(jaas), "=\"'");
+        note_secret(config, "%.*s", (int)strcspn(java, " \t\n\"'"), java);
+    }
+    /* the logins of the client commands */
+    if (profile && strchr(profile, '/'))
+        note_secret(config, "%s", profile);
+    if (settings && *settings == '/')
+        note_secret(config, "%s/millrace", settings);
+    if (home)
+        note_secret(config, "%s/.config/millrace", home);
+}
+
 /* Fill `config` from all sources and check it. Returns 0, or -EINVAL after printing the errors. */
 static int load_config(
     struct broker_config *config, const struct serve_options *options, struct config_report *report)
@@ -237,6 +287,7 @@ static int load_config(
     set_from_all_sources(config, options, report);
     if (report->errors.len == 0)
         broker_config_finish(config, &machine, report);
+    note_secrets(config, options);
     config->accept_loss = options->accept_loss;
     out_bytes(&report->warnings, "", 1);
     if (report->errors.len == 0)

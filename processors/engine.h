@@ -26,9 +26,10 @@ struct processors {
     struct storage *storage;
     struct workers *workers;
     char *plugin_dir;
-    struct list processors;    /* struct processor, in the order of loading */
-    struct list changes;       /* struct change */
-    struct processor *opening; /* the processor whose file the work pool is opening, or NULL */
+    struct secret_paths *secrets; /* what plugins must not read */
+    struct list processors;       /* struct processor, in the order of loading */
+    struct list changes;          /* struct change */
+    struct processor *opening;    /* the processor whose file the work pool is opening, or NULL */
     struct timer watchdog, stop_limit, refused_timer;
     struct runs runs;
     struct list rewinds;        /* struct processors_rewind */

@@ -84,6 +84,7 @@ static int processor_open_isolated(struct processor *processor, const char *path
         .path = copy.path,
         .file = processor->file,
         .memory_max = processor_memory_max(processor),
+        .secrets = owner->secrets,
     };
     r = worker_process_create(
         &config, &processor->lanes[0].process, processor->reason, sizeof(processor->reason));
@@ -396,8 +397,8 @@ static void processor_opened(struct work_job *job)
     const struct worker_process *process = processor->lanes[0].process;
     const char *warning = process ? worker_process_warning(process) : NULL;
     if (warning)
-        platform_log(owner->platform, LOG_WARNING,
-            "processor '%s' runs without a filter for system calls: %s", processor->name, warning);
+        platform_log(
+            owner->platform, LOG_WARNING, "processor '%s' runs %s", processor->name, warning);
     processor_try(processor);
     processor_open_next(owner);
 }

@@ -14,6 +14,7 @@
 
 #include "processors/conversions.h"
 #include "processors/growth.h"
+#include "processors/isolation/secret_paths.h"
 #include "processors/plugin/internal_topics.h"
 #include "processors/processor.h"
 #include "processors/rewind.h"
@@ -88,6 +89,9 @@ struct processors *processors_create(const struct processors_config *config,
     processors->plugin_dir = config->dir ? mem_printf("%s/plugins", config->dir)
                                          : mem_printf(P_tmpdir "/millrace-%016llx",
                                                (unsigned long long)random_u64(platform->random));
+    processors->secrets = secret_paths_create();
+    if (config->dir)
+        secret_paths_add(processors->secrets, config->dir);
     processors->watchdog.fire = watchdog_fired;
     processors->stop_limit.fire = stop_timer_fired;
     processors->refused_timer.fire = refused_timer_fired;
@@ -154,7 +158,13 @@ void processors_destroy(struct processors *processors)
     if (!processors->config.dir)
         plugin_remove_copies(processors->plugin_dir);
     mem_free(processors->plugin_dir);
+    secret_paths_destroy(processors->secrets);
     mem_free(processors);
+}
+
+void processors_hide_path(void *processors, const char *path)
+{
+    secret_paths_add(((struct processors *)processors)->secrets, path);
 }
 
 /* ---- load, unload ---------------------------------------------------------------------------- */

@@ -62,6 +62,9 @@ struct processors_config {
  * must outlive it. */
 struct processors *processors_create(const struct processors_config *config,
     struct platform *platform, struct storage *storage, struct workers *workers);
+/* Close a file or directory to the plugins in all worker processes that start from now on. The data
+ * directory is always closed. The first argument is a `struct processors`. */
+void processors_hide_path(void *processors, const char *path);
 /* Load, in the background, the processors that were loaded when the broker stopped. A processor
  * that can't be loaded is listed as FAILED. Call this once, before all functions below. */
 void processors_start(struct processors *processors);

@@ -104,6 +104,7 @@ EXEMPT = {
     ("calls", "storage/platform/disk_parents.c"): "creates the parents of the data directory",
     ("calls", "processors/sql/adhoc/text_rows.c"): "files that a query names; the client reads them without a disk",
     ("calls", "processors/plugin/plugin.c"): "files that dlopen must see, tried in a child that may crash",
+    ("calls", "processors/isolation/landlock.c"): "names files in the rules of a worker process",
     ("calls", "processors/isolation/sandbox.c"): "writes a file in /proc; ends a worker process",
     ("calls", "processors/isolation/worker_main.c"): "ends a worker process without destructors of its plugin",
     ("output", "tools/table.c"): "filters each character, as it measures its width",

@@ -140,6 +140,7 @@ void broker_config_done(struct broker_config *config)
         if (keys[i].store == STORE_TEXT)
             mem_free(*(char **)((char *)config + keys[i].offset));
     }
+    text_list_done(&config->secret_paths);
     for (size_t i = 0; i < config->extra_count; i++) {
         mem_free(config->extras[i].name);
         explicit_bzero(config->extras[i].text, strlen(config->extras[i].text)); /* e.g. passwords */

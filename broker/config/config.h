@@ -273,6 +273,8 @@ struct broker_config {
     uint64_t file_size_max;      /* the system's limit of file sizes, not from a key; 0: none */
     bool accept_loss;            /* from the option --accept-loss, not from a key */
 
+    struct text_list secret_paths; /* see broker_config_add_secret_path */
+
     struct config_value *values; /* in the order of config_keys */
     struct config_extra *extras; /* keys that config_keys lacks: listener.name.NAME.KEY, log4j... */
     size_t extra_count, extra_capacity;
@@ -305,6 +307,12 @@ void broker_config_set_environment(
 /* Sets a key from a --set option. `option` is "key=value". */
 void broker_config_set_option(
     struct broker_config *config, const char *option, struct config_report *report);
+
+/* Notes a file or directory with secrets that no key names, such as the configuration file. */
+void broker_config_add_secret_path(struct broker_config *config, const char *path);
+/* Calls `each` for these paths, and for the keystores and truststores of all listeners. */
+void broker_config_each_secret_path(const struct broker_config *config,
+    void (*each)(void *context, const char *path), void *context);
 
 /* Facts about the machine, from which some defaults are computed. */
 struct config_machine {

@@ -31,6 +31,9 @@ enum {
 #define AUTHORITY_KEY         "ca.key"
 #define CERTIFICATE           "broker.pem"
 
+const char *const secure_setup_secrets[] = { AUTHORITY_KEY, CERTIFICATE, CLIENT_PROPERTIES,
+    LIBRDKAFKA_PROPERTIES, NULL };
+
 static const int64_t renewal_interval_ns = INT64_C(24) * 60 * 60 * 1000 * CLOCK_NS_PER_MS;
 
 struct secure_setup {

@@ -21,6 +21,9 @@
 
 struct secure_setup;
 
+/* The names of the files with a private key or the password; NULL follows the last. */
+extern const char *const secure_setup_secrets[];
+
 /* Open a directory, and create it for a first start. With `only_existing`, a first start is an
  * error. Returns 0, or -errno and appends the reason to `why`. */
 int secure_setup_open(const char *directory, bool only_existing, struct secure_setup **ret_setup,

@@ -30,6 +30,7 @@
 #include "broker/request/response.h"
 #include "broker/request/topic_name.h"
 #include "broker/topics/config_view.h"
+#include "processors/processors.h"
 #include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "protocol/error.h"
@@ -611,8 +612,12 @@ static void alter_attempt(struct request *request)
     int status = commit_run_or_park(commit, alter_attempt);
     if (status > 0) {
         alter->commit = commit;
-        if (alter->brokers)
+        if (alter->brokers) {
+            const struct broker *broker = request->broker;
             dynamic_config_changed(dynamic);
+            broker_config_each_secret_path(
+                broker->config, processors_hide_path, broker->processors);
+        }
     }
     if (status >= 0)
         return;

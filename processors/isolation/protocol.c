@@ -19,6 +19,7 @@ void message_load_write(const struct message_load *load, struct out *out)
     field_put_text(out, load->path);
     field_put_text(out, load->file);
     field_put64(out, load->memory_max);
+    field_put_bytes(out, bytes_or_empty(load->secrets));
 }
 
 int message_load_read(struct bytes bytes, struct arena *arena, struct message_load *ret)
@@ -30,6 +31,9 @@ int message_load_read(struct bytes bytes, struct arena *arena, struct message_lo
     ret->path = field_get_text(&from, arena);
     ret->file = field_get_text(&from, arena);
     ret->memory_max = field_get64(&from);
+    ret->secrets = field_get_bytes(&from);
+    if (ret->secrets.len && ret->secrets.data[ret->secrets.len - 1])
+        return -EBADMSG;
     return ret->path && ret->file && ret->memory_max >= 0 ? fields_end(&from) : -EBADMSG;
 }
 

@@ -26,7 +26,7 @@
 #include "processors/isolation/fields.h"
 #include "processors/task/task.h"
 
-enum { PROTOCOL_VERSION = 6 };
+enum { PROTOCOL_VERSION = 7 };
 
 enum message_type {
     MESSAGE_LOAD = 1,
@@ -43,12 +43,14 @@ enum message_type {
 /* ---- the plugin ------------------------------------------------------------------------------ */
 
 struct message_load {
-    const char *path;   /* the file to load */
-    const char *file;   /* its name for messages */
-    int64_t memory_max; /* limit in bytes for the memory of the process; 0: none */
+    const char *path;     /* the file to load */
+    const char *file;     /* its name for messages */
+    int64_t memory_max;   /* limit in bytes for the memory of the process; 0: none */
+    struct bytes secrets; /* paths that the plugin must not read, each with its NUL */
 };
 void message_load_write(const struct message_load *load, struct out *out);
-/* The texts in *ret are in the arena. Returns -EPROTO if the other side has another version. */
+/* The texts in *ret are in the arena, the secrets in `bytes`. Returns -EPROTO if the other side has
+ * another version. */
 int message_load_read(struct bytes bytes, struct arena *arena, struct message_load *ret) MUST_CHECK;
 
 struct message_choose {

@@ -20,6 +20,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "processors/isolation/landlock.h"
 #include "processors/isolation/spawn.h"
 #include "protocol/base/c_locale.h"
 
@@ -281,15 +282,29 @@ static int filter_calls(void)
     return r;
 }
 
-const char *sandbox_enter(int64_t memory_max, char *error, size_t error_size)
+static const char *why_no_landlock(int status)
+{
+    return status == -ENOSYS       ? "the kernel lacks it"
+           : status == -EOPNOTSUPP ? "it is not enabled in the kernel"
+                                   : c_strerror(-status);
+}
+
+const char *sandbox_enter(const struct message_load *load, char *missing, size_t size)
 {
     handle_signals();
-    set_limits(memory_max);
     (void)prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0);
-    int r = filter_calls();
-    if (r == 0)
-        return NULL;
-    (void)snprintf(
-        error, error_size, "the kernel refuses to filter system calls: %s", c_strerror(-r));
-    return error;
+    /* Before the limit of descriptors, so that those of the rules lie above it. */
+    int hidden = landlock_hide(load->secrets, load->path, FILES_MAX);
+    set_limits(load->memory_max);
+    int filtered = filter_calls();
+    missing[0] = '\0';
+    if (hidden)
+        (void)snprintf(missing, size,
+            "without Landlock (%s), so it can read the broker's keys, passwords and data%s",
+            why_no_landlock(hidden), filtered ? ", and " : "");
+    if (filtered)
+        (void)snprintf(missing + strlen(missing), size - strlen(missing),
+            "without a filter for system calls: the kernel refuses to filter system calls: %s",
+            c_strerror(-filtered));
+    return *missing ? missing : NULL;
 }

@@ -16,6 +16,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "protocol/base/c_locale.h"
+#include "protocol/base/mem.h"
 #include "protocol/base/process.h"
 #include "protocol/base/scope.h"
 
@@ -60,6 +62,33 @@ static int set_signals(posix_spawnattr_t *attributes)
              : posix_spawnattr_setflags(attributes, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
 }
 
+/* Return whether a variable, NAME=VALUE, may set a secret in the configuration of a broker. */
+static bool is_secret(const char *variable)
+{
+    static const char *const parts[] = { "PASS", "SECRET", "JAAS", "KEYSTORE", "URL", "OPTS" };
+    if (strncmp(variable, "KAFKA_", strlen("KAFKA_")) != 0)
+        return false;
+    for (size_t i = 0; i < ARRAY_COUNT(parts); i++) {
+        const char *found = c_strcasestr(variable, parts[i]);
+        if (found && found < variable + strcspn(variable, "="))
+            return true;
+    }
+    return false;
+}
+
+/* Return the environment without secrets, or NULL if memory is short. Free only the array. */
+static char **public_environment(void)
+{
+    size_t count = 0, kept = 0;
+    while (environ && environ[count])
+        count++;
+    char **variables = mem_try_zalloc((count + 1) * sizeof(*variables));
+    for (size_t i = 0; variables && i < count; i++)
+        if (!is_secret(environ[i]))
+            variables[kept++] = environ[i];
+    return variables;
+}
+
 /* Start the program with these descriptors. Returns 0 or an errno. */
 static int spawn_program(
     const char *program, const char *label, const struct passed *passed, pid_t *ret_pid)
@@ -77,8 +106,11 @@ static int spawn_program(
         r = set_descriptors(&actions, passed);
         if (r == 0)
             r = set_signals(&attributes);
+        char **variables = public_environment();
         if (r == 0)
-            r = posix_spawn(ret_pid, program, &actions, &attributes, argv, environ);
+            r = variables ? posix_spawn(ret_pid, program, &actions, &attributes, argv, variables)
+                          : ENOMEM;
+        mem_free(variables);
         (void)posix_spawnattr_destroy(&attributes);
     }
     (void)posix_spawn_file_actions_destroy(&actions);

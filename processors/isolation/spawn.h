@@ -1,8 +1,9 @@
 /*
  * spawn.h - starts the program of a worker process and finds out how it has ended.
  *
- * The process gets six descriptors and the environment of this process. It has no other
- * descriptors, default signal handlers and an empty signal mask.
+ * The process gets six descriptors and the environment of this process, without the variables that
+ * may have a broker's secrets. It has no other descriptors, default signal handlers and an empty
+ * signal mask.
  */
 #ifndef PROCESSORS_ISOLATION_SPAWN_H
 #define PROCESSORS_ISOLATION_SPAWN_H

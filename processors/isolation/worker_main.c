@@ -92,7 +92,7 @@ static void worker_load(struct worker *worker)
     char error[ERROR_SIZE], refusal[ERROR_SIZE];
     struct message_load load;
     require(message_load_read(head_bytes(worker), &worker->texts, &load), "LOAD");
-    const char *warning = sandbox_enter(load.memory_max, refusal, sizeof(refusal));
+    const char *warning = sandbox_enter(&load, refusal, sizeof(refusal));
     worker->answer.len = 0;
     if (plugin_load(&worker->plugin, load.path, load.file, error, sizeof(error))) {
         out_text(&worker->answer, error);

@@ -146,10 +146,14 @@ static void limit_wait(const struct worker_process *process, int ms)
 /* Send LOAD and wait for the answer, which is then in process->head. */
 static int load_plugin(struct worker_process *process, struct channel_header *ret)
 {
+    struct out secrets = { 0 };
+    if (process->config.secrets)
+        secret_paths_write(process->config.secrets, &secrets);
     struct message_load load = { process->config.path, process->config.file,
-        (int64_t)process->config.memory_max };
+        (int64_t)process->config.memory_max, bytes_of(secrets.data, secrets.len) };
     process->head.len = 0;
     message_load_write(&load, &process->head);
+    out_done(&secrets);
     int r = channel_send(process->socket, MESSAGE_LOAD, head_bytes(process), bytes_of(NULL, 0));
     if (r)
         return r;

@@ -23,6 +23,7 @@
 #include <stdint.h>
 
 #include "processors/include/millrace/processor.h"
+#include "processors/isolation/secret_paths.h"
 #include "processors/plugin/settings.h"
 #include "processors/task/task.h"
 #include "protocol/base/check.h"
@@ -40,6 +41,7 @@ struct worker_process_config {
     /* Kill the process if it makes no progress for this long while no callback is running: the
      * plugin has damaged it. 0: WORKER_PROCESS_SILENT_MS. (The caller limits callbacks.) */
     int silent_ms;
+    const struct secret_paths *secrets; /* must outlive the process; NULL: none */
 };
 
 struct worker_process;
@@ -57,7 +59,7 @@ void worker_process_destroy(struct worker_process *process);
 /* Return what the plugin declares, checked by module_check and valid until worker_process_destroy.
  * The callbacks in it only fail. */
 const mr_module *worker_process_module(const struct worker_process *process);
-/* Return why the process runs without a filter for system calls, or NULL if it has one. */
+/* Return which limits of sandbox.h the process lacks, as "without ...", or NULL. */
 const char *worker_process_warning(const struct worker_process *process);
 /* Choose the processor of the module and its configuration, which settings_init must have accepted
  * for the module above. The names of internal topics begin with `instance`. Call it before the

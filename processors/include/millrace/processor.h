@@ -64,9 +64,10 @@
  *             warning; after `record.timeout.ms` it ends the process.
  *   Process   A processor runs in a worker process of the broker. If this process crashes or exits,
  *             the broker starts a new one, which continues after the last committed unit. The
- *             processor can read files and the environment. Writing files, using the network,
- *             starting programs and sending signals fail with EPERM. (If the processor is loaded
- *             with --trusted, it runs in the broker's process, without these limits.)
+ *             processor can read files and the environment, except for the broker's data and
+ *             secrets. Writing files, using the network, starting programs and sending signals fail
+ *             with EPERM. (If the processor is loaded with --trusted, it runs in the broker's
+ *             process, without these limits.)
  *   Growth    A new minor version only appends: members at the end of structs that begin with
  *             `size`, functions at the end of mr_host, new values, new flag bits. Set `size` to the
  *             sizeof of the struct that you compile with. Set reserved members (rsv) and members

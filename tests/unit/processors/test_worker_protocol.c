@@ -51,13 +51,14 @@ TEST(worker_protocol, refuses_other_versions)
 {
     struct out sent = { 0 };
     struct arena arena;
-    struct message_load load = { "/path", "file", 77 }, copy;
+    struct message_load load = { "/path", "file", 77, bytes_of("/a\0/b", 6) }, copy;
     arena_init(&arena, 1 << 20);
     message_load_write(&load, &sent);
     cr_assert_eq(message_load_read(all_of(&sent), &arena, &copy), 0);
     cr_assert_str_eq(copy.path, "/path");
     cr_assert_str_eq(copy.file, "file");
     cr_assert_eq(copy.memory_max, 77);
+    cr_assert(bytes_equal(copy.secrets, load.secrets));
     le_put32(sent.data, PROTOCOL_VERSION + 1);
     cr_assert_eq(message_load_read(all_of(&sent), &arena, &copy), -EPROTO);
     le_put32(sent.data, PROTOCOL_VERSION);

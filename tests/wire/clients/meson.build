@@ -47,6 +47,7 @@ client_tests = {
   'process_query': 300,
   'process_records': 300,
   'process_run': 300,
+  'process_secrets': 300,
   'process_test': 300,
   'quotas': 300,
   'records': 900,
