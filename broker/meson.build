@@ -121,7 +121,7 @@ broker_sources = files(
   'security/principal_rules.c',
   'security/principal_subject.c',
   'security/tls_context.c',
-  'security/tls_records.c',
+  'security/tls_hello.c',
   'security/tls_settings.c',
   'setup/certificates.c',
   'setup/host_names.c',

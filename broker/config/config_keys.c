@@ -720,7 +720,7 @@ static const struct config_key keys[] = {
     KEY("sasl.server.callback.handler.class", CLASS, NULL,
         IGNORED("This is a Java class, and the broker can't load Java classes.")),
     KEY("sasl.server.max.receive.size", INT, "524288",
-        IGNORED("Before a login the limit is always 64 KiB."), RANGE(INT32_MIN, INT32_MAX)),
+        IGNORED("Before a login the limit is always 32 KiB."), RANGE(INT32_MIN, INT32_MAX)),
     KEY("security.inter.broker.protocol", STRING, "PLAINTEXT", WHY_ONE_NODE,
         .allowed = "PLAINTEXT|SSL|SASL_PLAINTEXT|SASL_SSL"),
     KEY("security.providers", STRING, NULL, WHY_JAVA),

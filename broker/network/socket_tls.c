@@ -1,9 +1,7 @@
 /*
  * See socket_tls.h.
  *
- * Until the client is authenticated, OpenSSL reads whole records from the socket (tls_records.h).
- *
- * Input after that: clients write many small TLS records, librdkafka one for each message.
+ * Input after the handshake: clients write many small TLS records, librdkafka one for each message.
  * OpenSSL would read each one with two system calls, or move the rest of its buffer for each one
  * (SSL_set_read_ahead). So recv fills listeners->tls_input with many records, from which OpenSSL
  * takes them (`input`). What is left when the connection pauses is copied to `kept`.
@@ -15,9 +13,9 @@
  *
  * Output: each SSL_write sends one record. TCP_CORK lets the kernel put several into one packet.
  *
- * An unfinished handshake takes up to 64 KiB. So at most UNFINISHED_MAX clients have begun one, and
- * the others wait in listeners->handshakes. A handshake that takes longer than a second is ended if
- * others wait for its place.
+ * An unfinished handshake takes up to 128 KiB. So at most UNFINISHED_MAX clients have begun one,
+ * and the others wait in listeners->handshakes. A handshake that takes longer than a second is
+ * ended if others wait for its place.
  */
 #include "broker/network/socket_tls.h"
 
@@ -28,10 +26,9 @@
 #include <unistd.h>
 
 #include "broker/request/client_log.h"
-#include "broker/request/connection_state.h"
 #include "broker/request/login.h"
 #include "broker/security/tls_context.h"
-#include "broker/security/tls_records.h"
+#include "broker/security/tls_hello.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/scope.h"
 
@@ -39,6 +36,7 @@ enum {
     READ_BUDGET = 256 * 1024,       /* bytes read per event; then it is the next socket's turn */
     WRITE_BUDGET = 4 * 1024 * 1024, /* bytes sent per turn */
     INPUT_SIZE = 32 * 1024,         /* bytes received by one call of recv */
+    LOGIN_INPUT_SIZE = 2 * 1024,    /* the same before the login: `kept` may have as many */
     RECORD = 16 * 1024,             /* the most bytes of one TLS record */
     IOV_COUNT = 64,
     UNFINISHED_MAX = 256,
@@ -56,6 +54,7 @@ struct socket_tls {
     struct socket *socket; /* NULL: closed while the step was running */
     struct tls_context *context;
     SSL *session; /* NULL before the first step */
+    struct tls_hello hello;
     int fd;
     enum stage stage;
     bool running;     /* a thread of the pool works on the handshake */
@@ -64,7 +63,7 @@ struct socket_tls {
 
     bool partial;  /* OpenSSL may have a part of a record */
     bool drained;  /* the last recv has returned all that the client has sent */
-    BIO *input;    /* owned by `session`; reads from `from`; NULL until the login */
+    BIO *input;    /* owned by `session`; reads from `from` */
     BUF_MEM from;  /* received bytes, in listeners->tls_input or in `kept` */
     uint8_t *kept; /* may be NULL */
 
@@ -94,13 +93,22 @@ static const char *tls_hint(int reason)
     }
 }
 
-/* Write the reason of the last error of OpenSSL on this thread, and clear its errors. */
-static void tls_reason(const SSL *session, char *to, size_t size)
+/* Set tls->reason to the last error of OpenSSL on this thread, and clear its errors. */
+static void tls_reason(struct socket_tls *tls)
 {
+    char *to = tls->reason;
+    size_t size = sizeof(tls->reason);
     unsigned long error = ERR_peek_last_error();
     const char *text = ERR_reason_error_string(error);
-    long verified = SSL_get_verify_result(session);
-    if (ERR_GET_REASON(error) == SSL_R_CERTIFICATE_VERIFY_FAILED && verified != X509_V_OK)
+    long verified = SSL_get_verify_result(tls->session);
+    if (tls->hello.too_long)
+        (void)snprintf(
+            to, size, "the first message of the client has more than %d bytes", TLS_HELLO_MAX);
+    else if (ERR_GET_REASON(error) == SSL_R_EXCESSIVE_MESSAGE_SIZE &&
+             SSL_get_state(tls->session) == TLS_ST_SR_CERT)
+        (void)snprintf(to, size, "the certificates of the client have more than %d bytes",
+            TLS_CERTIFICATES_MAX);
+    else if (ERR_GET_REASON(error) == SSL_R_CERTIFICATE_VERIFY_FAILED && verified != X509_V_OK)
         (void)snprintf(to, size, "the certificate of the client is refused: %s",
             X509_verify_cert_error_string(verified));
     else
@@ -129,7 +137,7 @@ static void handshake_run(struct work_job *job)
     if (tls->result == SSL_ERROR_NONE)
         tls->principal = tls_session_principal(tls->context, tls->session, &tls->anonymous);
     else if (tls->result != SSL_ERROR_WANT_READ && tls->result != SSL_ERROR_WANT_WRITE)
-        tls_reason(tls->session, tls->reason, sizeof(tls->reason));
+        tls_reason(tls);
     ERR_clear_error();
 }
 
@@ -152,7 +160,7 @@ static void end_slow_handshakes(struct listeners *listeners)
 static void handshake_begin(struct socket_tls *tls)
 {
     tls->session = tls_session_create(tls->context);
-    tls_records_set_socket(tls->session, tls->fd);
+    tls_hello_watch(&tls->hello, tls->session, tls->fd);
     tls->began_ns = clock_monotonic_ns(tls->owner->platform->clock);
     list_append(&tls->owner->unfinished, &tls->unfinished_link);
     tls->owner->unfinished_count++;
@@ -217,14 +225,12 @@ static void set_input(struct socket_tls *tls, uint8_t *data, size_t len)
     CHECK(BIO_set_mem_buf(tls->input, &tls->from, BIO_NOCLOSE) == 1);
 }
 
-/* Replace the socket, from which OpenSSL has read so far, by `input`. OpenSSL still returns what it
- * has read from the socket. */
+/* Replace the socket, from which the handshake has read, by `input`. */
 static void open_input(struct socket_tls *tls)
 {
     tls->input = BIO_new(BIO_s_mem());
     CHECK(tls->input);
-    tls_records_replace_input(tls->session, tls->input);
-    (void)SSL_set_mode(tls->session, SSL_MODE_AUTO_RETRY);
+    SSL_set0_rbio(tls->session, tls->input);
     set_input(tls, NULL, 0);
     if (!tls->owner->tls_input)
         tls->owner->tls_input = mem_alloc(INPUT_SIZE);
@@ -240,8 +246,7 @@ static int handshake_finish(struct socket *socket)
     /* The principal of a SASL listener is that of the login. */
     if (tls->principal && !socket->listener->config->sasl)
         connection_set_principal(socket->connection, tls->principal);
-    /* Endless messages about the keys must not hold the event loop in SSL_read. */
-    (void)SSL_clear_mode(tls->session, SSL_MODE_AUTO_RETRY);
+    open_input(tls);
     tls->stage = STAGE_OPEN;
     tls->needs_write = false;
     return 0;
@@ -273,10 +278,10 @@ static void handshake_done(struct work_job *job)
         socket_watch(socket);
 }
 
-/* Check the first bytes of the client before OpenSSL gets memory for its message. */
+/* Check that the first bytes of the client, however few, are those of TLS. */
 static int check_hello(struct socket *socket)
 {
-    uint8_t first[TLS_HELLO_START] = { 0 };
+    uint8_t first[2] = { 0 };
     ssize_t len = recv(socket->fd, first, sizeof(first), MSG_PEEK | MSG_DONTWAIT);
     if (len < 0)
         return errno == EAGAIN || errno == EINTR ? -EAGAIN : -errno;
@@ -287,8 +292,6 @@ static int check_hello(struct socket *socket)
             socket, socket->listener->config->sasl
                         ? "the client sent no TLS; set its security.protocol to SASL_SSL"
                         : "the client sent no TLS; set its security.protocol to SSL");
-    if (!tls_hello_is_acceptable(bytes_of(first, (size_t)len)))
-        return tls_fail(socket, "the first message of the client is damaged or too long");
     socket->tls->stage = STAGE_HANDSHAKE;
     return 0;
 }
@@ -322,14 +325,14 @@ static int tls_status(struct socket *socket, int done)
         return -ECONNRESET;
     tls->stage = STAGE_FAILED; /* OpenSSL allows no further call for this session */
     if (error == SSL_ERROR_SSL) {
-        tls_reason(tls->session, tls->reason, sizeof(tls->reason));
+        tls_reason(tls);
         broker_log_client(tls->owner->broker, "%s: TLS failed: %s; closed",
             connection_peer(socket->connection), tls->reason);
     }
     return -ECONNRESET;
 }
 
-/* Free the buffers of OpenSSL for records. Until the first input SSL_MODE_RELEASE_BUFFERS does so,
+/* Free the buffers of OpenSSL for records. Until the login SSL_MODE_RELEASE_BUFFERS does so,
  * but it frees them after each record. OpenSSL before 3.0.14 does not check whether it uses them
  * (CVE-2024-4741). */
 static void free_buffers(const struct socket_tls *tls)
@@ -343,14 +346,16 @@ static int receive_input(struct socket *socket)
 {
     struct socket_tls *tls = socket->tls;
     uint8_t *to = tls->owner->tls_input;
-    ssize_t len = recv(socket->fd, to, INPUT_SIZE, MSG_DONTWAIT);
-    tls->drained = len < INPUT_SIZE;
+    ssize_t room = login_is_pending(socket->connection) ? LOGIN_INPUT_SIZE : INPUT_SIZE;
+    ssize_t len = recv(socket->fd, to, (size_t)room, MSG_DONTWAIT);
+    tls->drained = len < room;
     if (len < 0)
         return errno == EAGAIN || errno == EINTR ? 0 : -errno;
     if (len == 0)
         return -ECONNRESET;
     set_input(tls, to, (size_t)len);
-    (void)SSL_clear_mode(tls->session, SSL_MODE_RELEASE_BUFFERS);
+    if (room == INPUT_SIZE)
+        (void)SSL_clear_mode(tls->session, SSL_MODE_RELEASE_BUFFERS);
     tls->buffered = true;
     return 0;
 }
@@ -359,7 +364,7 @@ static int receive_input(struct socket *socket)
 static void keep_input(struct socket_tls *tls)
 {
     char *data;
-    long len = tls->input ? BIO_get_mem_data(tls->input, &data) : 0;
+    long len = BIO_get_mem_data(tls->input, &data);
     uint8_t *kept = tls->kept;
     if (len > 0 && kept && tls->from.data == (char *)kept)
         return;
@@ -372,26 +377,6 @@ static void keep_input(struct socket_tls *tls)
     mem_free(kept);
 }
 
-/* Read from one record in the socket. Returns as read_records. */
-static int read_before_login(struct socket *socket, uint8_t *to, size_t room, size_t *ret_len)
-{
-    struct socket_tls *tls = socket->tls;
-    int done = SSL_read_ex(tls->session, to, room, ret_len);
-    if (done != 1 && SSL_in_init(tls->session) && SSL_want_read(tls->session))
-        return tls_fail(socket, "an unfinished message about the keys"); /* it takes 25 KiB */
-    tls->partial = true;
-    tls->buffered = done == 1 ? SSL_pending(tls->session) > 0 : SSL_want_write(tls->session);
-    return done == 1 ? 0 : tls_status(socket, done);
-}
-
-/* Drop the rest of a record after a failed login, so that OpenSSL frees it before the delay. */
-static void drop_input(struct socket_tls *tls)
-{
-    uint8_t rest[RECORD];
-    if (SSL_pending(tls->session) > 0)
-        tls->buffered = SSL_read(tls->session, rest, sizeof(rest)) <= 0;
-}
-
 /* Read until `room` bytes are there or the client has sent no more. Returns 0, or -errno if the
  * connection must be closed after these bytes were handled. */
 static int read_records(struct socket *socket, uint8_t *to, size_t room, size_t *ret_len)
@@ -400,10 +385,6 @@ static int read_records(struct socket *socket, uint8_t *to, size_t room, size_t 
     int status = 0;
     *ret_len = 0;
     ERR_clear_error();
-    if (!tls->input && login_is_pending(socket->connection))
-        return read_before_login(socket, to, room, ret_len);
-    if (!tls->input)
-        open_input(tls);
     while (!status && *ret_len < room) {
         size_t len;
         if (!tls->buffered && !tls->drained)
@@ -417,6 +398,10 @@ static int read_records(struct socket *socket, uint8_t *to, size_t room, size_t 
             tls->buffered = BIO_pending(tls->input) > 0 || SSL_has_pending(tls->session);
             continue;
         }
+        /* OpenSSL has allocated up to 170 KiB for the rest of such a message. */
+        if (SSL_in_init(tls->session) && SSL_want_read(tls->session) &&
+            login_is_pending(socket->connection))
+            return tls_fail(socket, "an unfinished message about the keys");
         /* OpenSSL may have to answer a message about the keys first. */
         tls->buffered = SSL_want_write(tls->session);
         status = tls_status(socket, done);
@@ -445,8 +430,6 @@ int socket_tls_receive(struct socket *socket)
         status = failed ? failed : status;
         total += len;
     } while (!status && len > 0 && total < READ_BUDGET);
-    if (!status && !tls->input && socket->connection->login.failed)
-        drop_input(tls);
     keep_input(tls);
     free_buffers(tls);
     return status;

@@ -12,15 +12,6 @@
 #include "protocol/base/mem.h"
 #include "protocol/base/scope.h"
 
-/* These limits keep a handshake below TLS_HANDSHAKE_MEMORY_MAX. OpenSSL has a buffer of 21 KiB for
- * a message, and one for the records that it sends. With TLS 1.2 it also keeps all messages until
- * the client has proved that it has the key of its certificate. */
-enum {
-    CLIENT_CERTIFICATES_MAX = 16 * 1024, /* bytes that a client may send */
-    TLS12_MESSAGES_MAX = 8 * 1024, /* bytes of the ClientHello and the certificates together */
-    HANDSHAKE_FRAGMENT = 2 * 1024, /* bytes of a record that is sent during the handshake */
-};
-
 struct tls_context {
     SSL_CTX *ssl;
     struct principal_rules *rules;
@@ -260,15 +251,6 @@ static void end_ssl_context(void *ssl)
     SSL_CTX_free(ssl);
 }
 
-/* Limit the certificates of a client with TLS 1.2. OpenSSL calls this after the ClientHello. */
-static int limit_certificates(SSL *session, void *unused)
-{
-    long left = TLS12_MESSAGES_MAX - (long)BIO_number_read(SSL_get_rbio(session));
-    if (SSL_version(session) == TLS1_2_VERSION)
-        (void)SSL_set_max_cert_list(session, left > 0 ? left : 0);
-    return 1;
-}
-
 static SSL_CTX *create_ssl_context(void)
 {
     SSL_CTX *ssl = SSL_CTX_new(TLS_server_method());
@@ -285,8 +267,7 @@ static SSL_CTX *create_ssl_context(void)
     (void)SSL_CTX_set_session_cache_mode(ssl, SSL_SESS_CACHE_OFF);
     (void)SSL_CTX_set_mode(ssl, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_ENABLE_PARTIAL_WRITE |
                                     SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
-    (void)SSL_CTX_set_max_cert_list(ssl, CLIENT_CERTIFICATES_MAX);
-    SSL_CTX_set_cert_cb(ssl, limit_certificates, NULL);
+    (void)SSL_CTX_set_max_cert_list(ssl, TLS_CERTIFICATES_MAX);
     return ssl;
 }
 
@@ -370,7 +351,6 @@ SSL *tls_session_create(struct tls_context *context)
     SSL *session = SSL_new(context->ssl);
     CHECK(session && scope_hold(session, end_session) == 0);
     SSL_set_accept_state(session);
-    CHECK(SSL_set_max_send_fragment(session, HANDSHAKE_FRAGMENT) == 1);
     return session;
 }
 
@@ -382,9 +362,6 @@ int tls_session_handshake(SSL *session)
     STACK_OF(X509) *others = SSL_get_peer_cert_chain(session);
     while (sk_X509_num(others) > 0)
         X509_free(sk_X509_pop(others));
-    if (done == 1)
-        CHECK(SSL_set_max_send_fragment(session, SSL3_RT_MAX_PLAIN_LENGTH) == 1 &&
-              SSL_set_split_send_fragment(session, SSL3_RT_MAX_PLAIN_LENGTH) == 1);
     return done;
 }
 

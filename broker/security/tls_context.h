@@ -50,12 +50,10 @@ bool tls_context_expired(const struct tls_context *context);
 /* Return whether clients must have a certificate. */
 bool tls_context_requires_certificate(const struct tls_context *context);
 
-/* The most memory of OpenSSL, in bytes, for a connection that waits for whole records
- * (tls_records.h). */
-enum {
-    TLS_HANDSHAKE_MEMORY_MAX = 61 * 1024, /* until the handshake is finished */
-    TLS_OPEN_MEMORY_MAX = 26 * 1024,
-};
+/* Bytes of the certificates that a client may send; one with RSA-4096 has about 2,000. With
+ * TLS_HELLO_MAX this keeps a handshake within LOGIN_MEMORY_MAX: OpenSSL has buffers for a record
+ * and for a message, and with TLS 1.2 it keeps all messages until the client's signature. */
+enum { TLS_CERTIFICATES_MAX = 20 * 1024 };
 
 /* Create the state of one connection. Free it with tls_session_free. */
 SSL *tls_session_create(struct tls_context *context);

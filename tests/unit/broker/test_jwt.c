@@ -204,7 +204,7 @@ static const struct claims_case {
     { "\"sub\":\"ada\\u0000\",\"iat\":1999999000,\"exp\":2000001000", NULL },  /* stricter */
     { "\"sub\":\"ada\\ud800\",\"iat\":1999999000,\"exp\":2000001000", NULL },  /* stricter */
     { "\"s\\u0075b\":\"\\u0061da\",\"iat\":1999999000,\"exp\":2.000001e9", "ada" },
-    { "\"sub\":\"ada\",\"iat\":1999999000,\"exp\":18446744075709552616", NULL }, /* stricter */
+    { "\"sub\":\"ada\",\"iat\":1999999000,\"exp\":18446744075709552616", NULL },
     { "\"sub\":5,\"iat\":1999999000,\"exp\":2000001000", NULL },
     { CLAIMS ",\"sub\":\"eve\"", NULL },
     { CLAIMS ",\"exp\":2000001000", NULL },

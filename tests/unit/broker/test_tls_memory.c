@@ -6,24 +6,23 @@
  * that the server holds while it waits for the next one: buffers, keys and certificates of OpenSSL
  * included (heap_test.h).
  */
-#include <fcntl.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <openssl/err.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "broker/request/login.h"
 #include "broker/security/tls_context.h"
-#include "broker/security/tls_records.h"
+#include "broker/security/tls_hello.h"
 #include "protocol/base/mem.h"
 #include "tests/test.h"
 #include "tests/unit/broker/certificate_test.h"
 #include "tests/unit/broker/heap_test.h"
 
 enum {
-    PART = 50, /* bytes that arrive at a time */
+    PART = 250,           /* bytes that arrive at a time */
+    OPEN_MAX = 80 * 1024, /* the rest of LOGIN_MEMORY_MAX is for requests (test_before_login.c) */
     RECORD = 16 * 1024,
-    MANY = 52,         /* certificates of 280 bytes: nearly all that a client may send */
+    MANY = 64,         /* certificates of 280 bytes: nearly all that a client may send */
     PLAIN_HELLO = 420, /* bytes of a ClientHello without padding, or more */
 };
 
@@ -95,6 +94,7 @@ static struct tls_context *make_context(const struct files *files, const char *p
 struct link {
     SSL_CTX *client_context;
     SSL *client, *server;
+    struct tls_hello hello;
     int fds[2]; /* the server's, and the other end */
     int64_t held, most;
     bool refused;
@@ -109,25 +109,6 @@ static void on_server(struct link *link, int (*run)(SSL *session))
     link->held += heap_used() - before;
     if (!link->refused && link->held > link->most) /* the broker closes a refused connection */
         link->most = link->held;
-}
-
-/* Connect two sockets by TCP: poll ignores the low-water mark of a Unix socket. */
-static void connect_pair(int fds[2])
-{
-    struct sockaddr_in address = { .sin_family = AF_INET, .sin_addr = { htonl(INADDR_LOOPBACK) } };
-    socklen_t len = sizeof(address);
-    int listener = socket(AF_INET, SOCK_STREAM, 0), on = 1;
-    cr_assert_eq(bind(listener, (struct sockaddr *)&address, len), 0);
-    cr_assert_eq(getsockname(listener, (struct sockaddr *)&address, &len), 0);
-    cr_assert_eq(listen(listener, 1), 0);
-    fds[1] = socket(AF_INET, SOCK_STREAM, 0);
-    cr_assert_eq(connect(fds[1], (struct sockaddr *)&address, len), 0);
-    fds[0] = accept(listener, NULL, NULL);
-    for (int i = 0; i < 2; i++) {
-        cr_assert_eq(setsockopt(fds[i], IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on)), 0);
-        cr_assert_eq(fcntl(fds[i], F_SETFL, O_NONBLOCK), 0);
-    }
-    (void)close(listener);
 }
 
 /* Enlarge the client's first message by names of protocols, of which the server makes a copy. */
@@ -150,8 +131,8 @@ static void link_open(
 {
     int64_t before = heap_used();
     *link = (struct link){ .server = tls_session_create(context) };
-    connect_pair(link->fds);
-    tls_records_set_socket(link->server, link->fds[0]);
+    cr_assert_eq(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, link->fds), 0);
+    tls_hello_watch(&link->hello, link->server, link->fds[0]);
     link->held = link->most = heap_used() - before;
     link->client_context = SSL_CTX_new(TLS_client_method());
     cr_assert(SSL_CTX_use_certificate(link->client_context, files->certificate));
@@ -208,16 +189,6 @@ static int read_some(SSL *server)
 
 /* ---- tests ---- */
 
-/* After the handshake the server sends records of the full size. */
-static void expect_large_records(struct link *link)
-{
-    static uint8_t data[RECORD];
-    uint8_t header[5];
-    cr_assert_eq(SSL_write(link->server, data, RECORD), RECORD);
-    cr_assert_eq(read(link->fds[1], header, sizeof(header)), sizeof(header));
-    cr_assert_geq(be_get16(header + 3), RECORD);
-}
-
 /* Return the most memory that a handshake takes; the client has this many additional certificates.
  * *ret_open is what the open connection holds when a part of a record has arrived; 0: the server
  * has refused the client. */
@@ -238,7 +209,6 @@ static int64_t shake(
         send_parts(&link, bytes_of(record, len), read_some);
         cr_assert_not(link.refused);
         *ret_open = link.held;
-        expect_large_records(&link);
     }
     link_close(&link);
     return most;
@@ -252,15 +222,15 @@ static void expect_limit(const char *what, int64_t held, int64_t limit)
 /* Try more and more certificates. Returns the most that the server has accepted. */
 static int shake_with_certificates(const struct files *files, const char *protocol)
 {
-    enum { STEP = 4 };
+    enum { STEP = 8 };
     struct tls_context *context = make_context(files, protocol);
     int certificates = 0;
     int64_t open;
     (void)shake(context, files, 0, &open); /* OpenSSL initializes itself */
     for (; open && certificates <= 2 * MANY; certificates += STEP) {
         int64_t most = shake(context, files, certificates, &open);
-        expect_limit(protocol, most, TLS_HANDSHAKE_MEMORY_MAX);
-        cr_expect_leq(open, TLS_OPEN_MEMORY_MAX, "%s: %ld bytes", protocol, (long)open);
+        expect_limit(protocol, most, LOGIN_MEMORY_MAX);
+        cr_expect_leq(open, OPEN_MAX, "%s: %ld bytes", protocol, (long)open);
     }
     cr_expect_eq(open, 0, "%s: too many certificates", protocol);
     tls_context_unref(context);
@@ -277,25 +247,54 @@ TEST(tls_memory, is_limited_wherever_the_client_stops)
         files.groups = groups[i / 2];
         files.padding = i % 2 ? TLS_HELLO_MAX - PLAIN_HELLO : 0;
         cr_expect_geq(shake_with_certificates(&files, "TLSv1.3"), MANY);
-        cr_expect_geq(shake_with_certificates(&files, "TLSv1.2"), i % 2 ? MANY / 5 : MANY / 3);
+        cr_expect_geq(shake_with_certificates(&files, "TLSv1.2"), MANY);
     }
     files_done(&files);
 }
 
-/* Let the client begin a ClientHello of `size` bytes that never ends. */
-static void send_hello_start(struct link *link, uint32_t size)
+/* Let the client begin a ClientHello of `size` bytes that never ends, in records of `part` bytes.
+ * Each byte arrives alone. */
+static void send_hello_start(struct link *link, uint32_t size, uint8_t part)
 {
-    uint8_t start[TLS_HELLO_START + 2] = { 0x16, 3, 3, 0, 6, [TLS_HELLO_START] = 3, 3 };
-    be_put32(start + 5, size);
-    start[5] = 1;
-    send_parts(link, bytes_of(start, sizeof(start)), tls_session_handshake);
+    uint8_t start[6] = { [4] = 3, 3 };
+    struct out records = { 0 };
+    be_put32(start, size);
+    start[0] = SSL3_MT_CLIENT_HELLO;
+    for (size_t at = 0; at < sizeof(start); at += part) {
+        out_bytes(&records, (uint8_t[]){ SSL3_RT_HANDSHAKE, 3, 3, 0, part }, SSL3_RT_HEADER_LENGTH);
+        out_bytes(&records, start + at, part);
+    }
+    for (size_t i = 0; i < records.len; i++)
+        send_parts(link, bytes_of(records.data + i, 1), tls_session_handshake);
+    out_done(&records);
+}
+
+static void expect_hello_limit(
+    struct tls_context *context, const struct files *files, bool second, uint8_t part)
+{
+    static const uint8_t change_cipher_spec[] = { SSL3_RT_CHANGE_CIPHER_SPEC, 3, 3, 0, 1, 1 };
+    for (uint32_t size = TLS_HELLO_MAX; size <= TLS_HELLO_MAX + 1; size++) {
+        struct link link;
+        link_open(&link, context, files, 0);
+        if (second) {
+            (void)SSL_do_handshake(link.client);
+            cr_assert(exchange(&link, tls_session_handshake));
+            send_parts(&link, bytes_of(change_cipher_spec, sizeof(change_cipher_spec)),
+                tls_session_handshake);
+        }
+        send_hello_start(&link, size, part);
+        cr_expect_eq(link.refused, size > TLS_HELLO_MAX, "%d, parts of %d", second, part);
+        cr_expect_eq(link.hello.too_long, link.refused);
+        expect_limit("a hello", link.most, LOGIN_MEMORY_MAX);
+        link_close(&link);
+    }
 }
 
 /* The server asks for a second ClientHello if it lacks the group of the key in the first one. */
-TEST(tls_memory, of_a_second_hello_is_limited)
+TEST(tls_memory, of_each_hello_is_limited)
 {
+    static const uint8_t parts[] = { 1, 3, 6 };
     struct files files;
-    struct link link;
     int64_t open;
     files_make(&files);
     files.groups = "P-384:P-256";
@@ -303,15 +302,8 @@ TEST(tls_memory, of_a_second_hello_is_limited)
     struct tls_context *context = make_context(&files, "TLSv1.3");
     (void)shake(context, &files, 0, &open);
     cr_expect_gt(open, 0);
-    for (uint32_t size = TLS_HELLO_MAX; size <= TLS_HELLO_MAX + 1; size++) {
-        link_open(&link, context, &files, 0);
-        (void)SSL_do_handshake(link.client);
-        cr_assert(exchange(&link, tls_session_handshake) && !link.refused);
-        send_hello_start(&link, size);
-        cr_expect_eq(link.refused, size > TLS_HELLO_MAX);
-        expect_limit("a second hello", link.most, TLS_HANDSHAKE_MEMORY_MAX);
-        link_close(&link);
-    }
+    for (size_t i = 0; i < 2 * ARRAY_COUNT(parts); i++)
+        expect_hello_limit(context, &files, i % 2, parts[i / 2]);
     tls_context_unref(context);
     files_done(&files);
 }

@@ -3,6 +3,8 @@
 Clients: `millrace` with librdkafka, raw sockets with Python's ssl, and with KAFKA_LIBS Kafka's Java tools.
 """
 
+import contextlib
+import itertools
 import pathlib
 import random
 import select
@@ -125,12 +127,13 @@ def size_of(answers, count):
 class Pieces:
     """A connection that sends the bytes of its TLS records in pieces of any size."""
 
-    def __init__(self, broker, context):
+    def __init__(self, broker, context, shake=True):
         self.socket = socket.create_connection(("127.0.0.1", broker.tls), timeout=harness.AT_ONCE_S)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.received, self.to_send = ssl.MemoryBIO(), ssl.MemoryBIO()
         self.session = context.wrap_bio(self.received, self.to_send, server_hostname="127.0.0.1")
-        self.call(self.session.do_handshake)
+        if shake:
+            self.call(self.session.do_handshake)
         self.left = b""
 
     def call(self, function, *arguments):
@@ -187,23 +190,23 @@ def broker_with_login(place):
 
 
 def test_memory_before_the_login():
-    """Each client has a long first message, unread responses, an unfinished request and an unfinished record."""
+    """Each client has a long first message, an unread response, an unfinished request and an unfinished record."""
     count = 300
     with Place() as place, broker_with_login(place) as broker:
         context = place.context()
-        context.set_alpn_protocols(["a" * 199] * 16)
+        context.set_alpn_protocols(["a" * 199] * 58)
         assert is_served(broker, context) is True
         before, clients = broker.status_kib("VmRSS"), []
         for _ in range(count):
             each = Pieces(broker, context)
-            each.write(APIS.request("ApiVersions", 0, {}) * 15 + (32764).to_bytes(4, "big") + bytes(32000), 16384)
+            each.write(APIS.request("ApiVersions", 0, {}) + (32764).to_bytes(4, "big") + bytes(32000), 16384)
             each.write(bytes(16384), 16384)
             each.send(len(each.left) - 1)
             clients.append(each)
         assert is_served(broker, context) is True
         grown = broker.status_kib("VmRSS") - before
         print(f"# {grown / count:.0f} KiB for each client")
-        assert harness.is_sanitized() or grown < count * 64, f"{grown} KiB for {count} clients"
+        assert harness.is_sanitized() or grown < count * 128, f"{grown} KiB for {count} clients"
         for each in clients:
             each.socket.close()
 
@@ -265,6 +268,17 @@ def test_client_certificates():
             assert is_served(broker, place.context(alice)) is True
             assert is_served(broker, place.context()) is True
             assert is_served(broker, place.context(mallory)) is not True
+
+
+def test_long_chains_of_certificates():
+    """Each certificate has the size of one that a company issues with RSA-4096."""
+    with Place() as place, place.broker(ssl_client_auth="required") as broker:
+        chains = {count: place.issue_chain(f"of-{count}", count, 1800) for count in (8, 10)}
+        for version, count in itertools.product((ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3), chains):
+            context = place.context(chains[count])
+            context.maximum_version = version
+            assert (is_served(broker, context) is True) == (count == 8), (version, count)
+        logged(broker, "the certificates of the client have more than 20480 bytes")
 
 
 # ---- mistakes ------------------------------------------------------------------------------------
@@ -399,6 +413,41 @@ def test_many_handshakes_beside_another_client():
         assert answered > 10, answered
 
 
+def in_records(hello, size):
+    """Divide the message in one record among records of this size."""
+    parts = [hello[at:at + size] for at in range(5, len(hello), size)]
+    return b"".join(hello[:3] + len(part).to_bytes(2, "big") + part for part in parts)
+
+
+def test_a_hello_in_pieces():
+    """The first bytes arrive one at a time, and the broker has read each before the next is sent."""
+    with Place() as place, place.broker() as broker:
+        for version, size in itertools.product((ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3), (1, 3, 6, 100, 16384)):
+            context = place.context()
+            context.maximum_version = version
+            each = Pieces(broker, context, shake=False)
+            with contextlib.suppress(ssl.SSLWantReadError):
+                each.session.do_handshake()
+            each.left = in_records(each.to_send.read(), size)
+            for _ in range(30):
+                each.send(1)
+                harness.wait_until(lambda: not unread(each.socket), what="the broker's read", every_s=0.001)
+            while each.left:
+                each.send(1)
+            each.call(each.session.do_handshake)
+            each.write(APIS.request("ApiVersions", 0, {}, correlation_id=7), 16384)
+            each.send(len(each.left))
+            assert each.answer(8)[4:] == (7).to_bytes(4, "big"), (version, size)
+            each.socket.close()
+
+
+def unread(connection):
+    """Return whether the socket at the other end has bytes that its program has not read."""
+    ends = [f":{address[1]:04X}" for address in (connection.getpeername(), connection.getsockname())]
+    rows = (line.split() for line in pathlib.Path("/proc/net/tcp").read_text().splitlines())
+    return any([row[1][-5:], row[2][-5:]] == ends and int(row[4].split(":")[1], 16) for row in rows)
+
+
 def test_an_unfinished_handshake_is_closed():
     with Place() as place, place.broker(**{"connections_first_request_max_ms": "300"}) as broker:
         for start in (b"", b"\x16\x03\x01\x00\x64\x01\x00\x00\x60\x03\x03"):
@@ -408,7 +457,7 @@ def test_an_unfinished_handshake_is_closed():
         with socket.create_connection(("127.0.0.1", broker.tls), timeout=harness.AT_ONCE_S) as connection:
             connection.sendall(b"\x16\x03\x01\x40\x00\x01\x00\xff\xff\x03\x03")  # a message of 65,535 bytes
             assert closes(connection)
-        logged(broker, "the first message of the client is damaged or too long")
+        logged(broker, "the first message of the client has more than 12288 bytes")
         assert is_served(broker, place.context()) is True
 
 
@@ -426,7 +475,7 @@ def test_stalled_handshakes_leave_room_for_others():
             # 256 clients may have begun a handshake. libc can keep the memory of those that were ended for others.
             grown = broker.status_kib("VmRSS") - before
             print(f"# {grown} KiB for {len(stalled)} clients")
-            assert grown < 1.75 * 256 * 64, f"{grown} KiB for {len(stalled)} clients"
+            assert grown < 256 * 128, f"{grown} KiB for {len(stalled)} clients"
         for connection in stalled:
             connection.close()
 

@@ -1,0 +1,34 @@
+/*
+ * tls_hello.h - limits the size of a ClientHello.
+ *
+ * OpenSSL allocates up to 170 KiB as soon as it has read the header of one, and has no setting for
+ * that. The header can be divided among segments and records, and TLS 1.3 can ask for a second
+ * ClientHello. So the bytes are inspected while OpenSSL reads them.
+ */
+#ifndef BROKER_SECURITY_TLS_HELLO_H
+#define BROKER_SECURITY_TLS_HELLO_H
+
+#include <openssl/ssl.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+/* Bytes of a ClientHello. It has 1,800 with post-quantum keys; a session ticket from Java adds the
+ * certificates of both sides. */
+enum { TLS_HELLO_MAX = 12 * 1024 };
+
+struct tls_hello {
+    bool too_long; /* the handshake has failed for this reason */
+
+    /* private to tls_hello.c */
+    const SSL *session;
+    OSSL_HANDSHAKE_STATE state; /* in which `message` was read */
+    uint8_t record[SSL3_RT_HEADER_LENGTH], message[SSL3_HM_HEADER_LENGTH]; /* headers */
+    size_t record_len, message_len;
+    size_t left; /* bytes of the record after its header */
+};
+
+/* Let a session use a non-blocking socket, and fail if a ClientHello is too long. `hello` must
+ * exist until the session is freed or gets another BIO to read from. */
+void tls_hello_watch(struct tls_hello *hello, SSL *session, int fd);
+
+#endif
