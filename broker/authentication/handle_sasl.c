@@ -10,7 +10,7 @@
  * for an unknown user and a wrong password.
  *
  * With connections.max.reauth.ms, a client logs in again on the same connection, as the same user.
- * Until this succeeds, the earlier login is valid.
+ * login.h has the order of the requests.
  *
  * A token of OAUTHBEARER is verified on the thread pool. If it is refused, the client gets the
  * reason as JSON without an error, and the login fails with the client's next message. The login
@@ -61,17 +61,20 @@ static void exchange_free(struct sasl_exchange *exchange)
 
 /* ---- SaslHandshake ---- */
 
+static int shown_length(struct bytes mechanism)
+{
+    return mechanism.len < MECHANISM_SHOWN_MAX ? (int)mechanism.len : MECHANISM_SHOWN_MAX;
+}
+
 static void handshake_without_sasl(struct request *request)
 {
     const struct sasl_handshake_request *body = request->body;
     struct sasl_handshake_response *response = request->response;
-    size_t shown = body->mechanism.len;
-    if (shown > MECHANISM_SHOWN_MAX)
-        shown = MECHANISM_SHOWN_MAX;
     broker_log_client(request->broker,
         "%s: the client wants to log in (SASL %.*s), but this listener has no authentication; set "
         "security.protocol=PLAINTEXT in the client",
-        request->connection->peer, (int)shown, (const char *)body->mechanism.data);
+        request->connection->peer, shown_length(body->mechanism),
+        (const char *)body->mechanism.data);
     response->error_code = KAFKA_ERROR_ILLEGAL_SASL_STATE;
     request_finish(request);
 }
@@ -106,7 +109,11 @@ void handle_sasl_handshake(struct request *request)
         handshake_without_sasl(request);
         return;
     }
-    if (login->exchange || (login->done && login->session_end == INT64_MAX)) {
+    if (login->exchange) {
+        login_fail_order(request, &response->error_code);
+        return;
+    }
+    if (login->done && !login_begin_renewal(request->connection)) {
         response->error_code = KAFKA_ERROR_ILLEGAL_SASL_STATE;
         request_finish(request);
         return;
@@ -114,57 +121,34 @@ void handle_sasl_handshake(struct request *request)
     response->mechanisms = request_alloc(request, SASL_MECHANISMS * sizeof(struct bytes));
     if (!response->mechanisms)
         return;
-    if (handshake_choose(request, body->mechanism, &mechanism)) {
-        login->exchange = mem_zalloc(1, sizeof(*login->exchange));
-        login->exchange->mechanism = login->exchange->scram.mechanism = mechanism;
-        login->exchange_free = exchange_free;
-        login->bare = request->version == 0;
-    } else {
+    if (!handshake_choose(request, body->mechanism, &mechanism)) {
+        broker_log_client(request->broker,
+            "%s: the login failed: SASL %.*s is not in sasl.enabled.mechanisms; closed",
+            request->connection->peer, shown_length(body->mechanism),
+            (const char *)body->mechanism.data);
         response->error_code = KAFKA_ERROR_UNSUPPORTED_SASL_MECHANISM;
+        login_fail(request);
+        return;
     }
+    login->exchange = mem_zalloc(1, sizeof(*login->exchange));
+    login->exchange->mechanism = login->exchange->scram.mechanism = mechanism;
+    login->exchange_free = exchange_free;
+    login->bare = request->version == 0;
+    login->switches = login->done && login->mechanism != mechanism;
+    login->mechanism = (uint8_t)mechanism;
     request_finish(request);
 }
 
 /* ---- SaslAuthenticate ---- */
 
-struct delayed_answer {
-    struct timer timer;
-    struct request *request;
-};
-
-static void answer_cancel(struct request *request)
-{
-    struct delayed_answer *answer = request->state;
-    timer_cancel(request->broker->platform->timers, &answer->timer);
-}
-
-static void answer_send(struct timer *timer)
-{
-    struct delayed_answer *answer = container_of(timer, struct delayed_answer, timer);
-    if (answer->request->bare) /* such a response cannot have an error */
-        request_fail(answer->request, NULL);
-    else
-        request_finish(answer->request);
-}
-
 /* Answer that the login has failed, after a while, and then close the connection. */
 static void authenticate_fail(struct request *request, int16_t code, const char *text)
 {
     struct sasl_authenticate_response *response = request->response;
-    struct broker *broker = request->broker;
-    struct delayed_answer *answer = request_alloc(request, sizeof(*answer));
-    login_fail(request->connection);
-    if (!answer)
-        return;
     response->error_code = code;
     response->error_message = response_text(request, "%s", text);
     response->auth_bytes = bytes_of("", 0);
-    *answer = (struct delayed_answer){ .timer = { .fire = answer_send }, .request = request };
-    request->state = answer;
-    request->cancel = answer_cancel;
-    timer_set(broker->platform->timers, &answer->timer,
-        clock_monotonic_ns(broker->platform->clock) +
-            broker->config->failed_login_delay_ms * CLOCK_NS_PER_MS);
+    login_fail(request);
 }
 
 /* Log why the login is refused, and fail. */
@@ -379,7 +363,7 @@ void handle_sasl_authenticate(struct request *request)
     } else {
         response->error_code = KAFKA_ERROR_ILLEGAL_SASL_STATE;
         response->error_message =
-            bytes_text(login->required ? "SaslHandshake must come before SaslAuthenticate"
+            bytes_text(login->required ? "the client has logged in already"
                                        : "this listener has no authentication");
         request_finish(request);
     }

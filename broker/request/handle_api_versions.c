@@ -10,6 +10,7 @@
  * (KAFKA-17011).
  */
 #include "broker/request/api.h"
+#include "broker/request/connection_state.h"
 #include "broker/request/feature_levels.h"
 #include "broker/request/response.h"
 #include "protocol/error.h"
@@ -94,7 +95,14 @@ void handle_api_versions(struct request *request)
 {
     const struct api_versions_request *body = request->body;
     struct api_versions_response *response = request->response;
+    struct login *login = &request->connection->login;
     bool listed = true;
+    if (login->exchange) {
+        if (!versions_have(request->schema->served, request->version))
+            request->version = 0;
+        login_fail_order(request, &response->error_code);
+        return;
+    }
     if (!versions_have(request->schema->served, request->version)) {
         request->version = 0;
         response->error_code = KAFKA_ERROR_UNSUPPORTED_VERSION;
@@ -103,6 +111,7 @@ void handle_api_versions(struct request *request)
                                             !software_name(body->client_software_version))) {
         response->error_code = KAFKA_ERROR_INVALID_REQUEST;
     } else {
+        login->has_versions = true;
         listed = list_apis(request, response) &&
                  (request->version < 3 || list_features(request, response));
     }

@@ -1,11 +1,18 @@
 /*
  * login.h - which requests a connection may send before and after its login.
  *
- * On a listener with SASL, a new connection may only ask for the API versions and log in
- * (broker/authentication). Any other request closes the connection. Until the login has succeeded,
- * its frames have at most LOGIN_FRAME_MAX bytes, it may send LOGIN_REQUESTS_MAX requests, and it
- * has connections.login.max.ms. So it takes at most LOGIN_MEMORY_MAX bytes of memory. A third of
- * that is for unsent responses; a socket takes these at once, which leaves room for TLS.
+ * On a listener with SASL, the order of requests is that of Apache Kafka (broker/authentication):
+ *
+ *     [ApiVersions]  SaslHandshake  SaslAuthenticate...  any requests
+ *                          ^-------------------------------'  if the login can expire
+ *
+ * An ApiVersions that has failed may be repeated. Any other order closes the connection; between
+ * SaslHandshake and the end of the login, these two requests are first answered with
+ * ILLEGAL_SASL_STATE. A client logs in again at most once a second, with the same mechanism.
+ *
+ * Until the first login has succeeded, frames have at most LOGIN_FRAME_MAX bytes, a client may send
+ * LOGIN_REQUESTS_MAX requests, and it has connections.login.max.ms. So it takes at most
+ * LOGIN_MEMORY_MAX bytes of memory.
  */
 #ifndef BROKER_REQUEST_LOGIN_H
 #define BROKER_REQUEST_LOGIN_H
@@ -14,24 +21,29 @@
 #include <stdint.h>
 
 struct connection;
+struct request;
 struct sasl_exchange;
 
 enum {
-    LOGIN_MEMORY_MAX = 64 * 1024,    /* bytes, without those of TLS (tls_context.h) */
+    LOGIN_MEMORY_MAX = 128 * 1024,   /* bytes, with those of TLS */
     LOGIN_FRAME_MAX = 32 * 1024 - 4, /* with its size, a frame fills a buffer of 32 KiB */
     LOGIN_REQUESTS_MAX = 16,
 };
 
 struct login {
-    bool required;    /* the listener has SASL */
-    bool done;        /* a login has succeeded */
-    bool by_token;    /* the client has logged in with a delegation token */
-    bool failed;      /* no more input is handled; the connection closes after its last response */
-    bool refused;     /* a token was refused; the client may only ask for the error */
-    bool verifying;   /* a token is being verified; the next requests wait for the result */
-    bool bare;        /* the next frames are messages of the mechanism, without a Kafka header */
-    uint8_t requests; /* that were handled before the login */
-    int64_t session_end; /* on the monotonic clock, in ns; INT64_MAX: the login does not expire */
+    bool required;     /* the listener has SASL */
+    bool done;         /* a login has succeeded */
+    bool by_token;     /* the client has logged in with a delegation token */
+    bool failed;       /* no more input is handled; the connection closes after its last response */
+    bool refused;      /* a token was refused; the client may only ask for the error */
+    bool verifying;    /* a token is being verified; the next requests wait for the result */
+    bool bare;         /* the next frames are messages of the mechanism, without a Kafka header */
+    bool has_versions; /* ApiVersions has succeeded */
+    bool switches;     /* the client wants to log in again with another mechanism */
+    uint8_t mechanism; /* enum sasl_mechanism of the last SaslHandshake */
+    uint8_t requests;  /* that were handled before the login */
+    int64_t session_end;  /* on the monotonic clock, in ns; INT64_MAX: the login does not expire */
+    int64_t renewal_from; /* on the same clock: the client may log in again from then on */
     struct sasl_exchange *exchange; /* between SaslHandshake and the end of the login, else NULL */
     void (*exchange_free)(struct sasl_exchange *exchange);
 };
@@ -42,10 +54,16 @@ void login_begin(struct connection *connection);
 const char *login_refuses(struct connection *connection, int16_t api_key);
 /* Return whether the client must still log in. */
 bool login_is_pending(const struct connection *connection);
+/* Return whether a client that has logged in may log in again now. If so, it has to wait a second
+ * for the next time. */
+bool login_begin_renewal(struct connection *connection);
 /* Let the connection send all requests as this user. `session_ms`: 0: the login does not expire. */
 void login_succeed(struct connection *connection, const char *name, int64_t session_ms);
-/* Handle no more input, and close the connection when the responses are sent. */
-void login_fail(struct connection *connection);
+/* Handle no more input. Finish the request after connection.failed.authentication.delay.ms, and
+ * close the connection when the responses are sent. */
+void login_fail(struct request *request);
+/* Fail the login with a request that is not SaslAuthenticate, although that must come next. */
+void login_fail_order(struct request *request, int16_t *ret_error_code);
 /* Free the exchange, if there is one. */
 void login_end_exchange(struct connection *connection);
 

@@ -16,6 +16,7 @@
 #define MODULE "org.apache.kafka.common.security.plain.PlainLoginModule required "
 
 enum {
+    MEMORY_MAX = 40 * 1024, /* the rest of LOGIN_MEMORY_MAX is for TLS (test_tls_memory.c) */
     CLIENTS = 100,
     SECOND = 1000,
     HEADERS = 64,           /* bytes of a request around the message of the mechanism, or more */
@@ -106,9 +107,10 @@ static void ask_versions(struct peer *peer, int times)
 {
     struct api_versions_request request;
     codec_defaults(&api_versions_request_message, &request);
-    request.client_software_name = request.client_software_version = bytes_text("1");
-    for (int i = 0; i < times; i++)
+    for (int i = 1; i < times; i++) /* without a name it fails, and may be repeated */
         peer_ask(peer, API_API_VERSIONS, 4, &request);
+    request.client_software_name = request.client_software_version = bytes_text("1");
+    peer_ask(peer, API_API_VERSIONS, 4, &request);
 }
 
 /* Leave as many responses unread as the broker gives before the login. */
@@ -219,7 +221,7 @@ TEST(before_login, memory_and_time_are_limited)
         struct memory_broker server;
         memory_broker_open(&server, options);
         size_t cost = cost_of(&server, ways[i].act);
-        cr_expect(cost > 0 && cost <= LOGIN_MEMORY_MAX, "%s: %zu bytes", ways[i].name, cost);
+        cr_expect(cost > 0 && cost <= MEMORY_MAX, "%s: %zu bytes", ways[i].name, cost);
         memory_broker_close(&server);
     }
 }

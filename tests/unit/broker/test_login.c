@@ -92,20 +92,6 @@ TEST(login, fails_slowly_and_closes)
     memory_broker_close(&server);
 }
 
-TEST(login, wants_a_mechanism_first)
-{
-    struct memory_broker server;
-    memory_broker_open(&server, options);
-    struct client *client = client_connect(&server);
-    cr_assert_eq(client_authenticate(client, TOKEN("\0alice\0secret"))->error_code,
-        KAFKA_ERROR_ILLEGAL_SASL_STATE);
-    cr_assert_eq(client_shake(client, 1, "SCRAM-SHA-512"), KAFKA_ERROR_UNSUPPORTED_SASL_MECHANISM);
-    cr_assert_eq(client_shake(client, 1, "PLAIN"), 0);
-    cr_assert_eq(client_shake(client, 1, "PLAIN"), KAFKA_ERROR_ILLEGAL_SASL_STATE);
-    cr_assert_null(ask_metadata(client));
-    memory_broker_close(&server);
-}
-
 /* After version 0 of SaslHandshake, the messages have no Kafka header. */
 TEST(login, takes_bare_messages)
 {
@@ -133,8 +119,13 @@ TEST(login, has_limits)
     struct memory_broker server;
     memory_broker_open(&server, options);
     struct client *client = client_connect(&server);
-    for (int i = 0; i < LOGIN_REQUESTS_MAX; i++)
-        cr_assert_eq(client_shake(client, 1, "NONE"), KAFKA_ERROR_UNSUPPORTED_SASL_MECHANISM);
+    struct api_versions_request nameless;
+    codec_defaults(&api_versions_request_message, &nameless);
+    for (int i = 0; i < LOGIN_REQUESTS_MAX; i++) {
+        const struct api_versions_response *response =
+            client_call(client, API_API_VERSIONS, 3, &nameless);
+        cr_assert_eq(response->error_code, KAFKA_ERROR_INVALID_REQUEST);
+    }
     cr_assert_eq(client_shake(client, 1, "PLAIN"), -1);
 
     client = client_connect(&server); /* the size of a frame */
@@ -177,5 +168,22 @@ TEST(login, expires_and_is_renewed)
     cr_assert_eq(client_authenticate(client, TOKEN("\0bob\0b"))->error_code,
         KAFKA_ERROR_SASL_AUTHENTICATION_FAILED);
     cr_assert_null(ask_metadata(client));
+    memory_broker_close(&server);
+}
+
+TEST(login, is_renewed_at_most_once_a_second)
+{
+    struct memory_broker server;
+    memory_broker_open(&server, options);
+    struct client *client = client_connect(&server);
+    log_in(client);
+    log_in(client);
+    memory_broker_run(&server, 900);
+    cr_assert_eq(client_shake(client, 1, "PLAIN"), KAFKA_ERROR_ILLEGAL_SASL_STATE);
+    cr_assert_not_null(ask_metadata(client));
+    memory_broker_run(&server, 200);
+    log_in(client);
+    memory_broker_run(&server, 6000); /* an expired login can only be renewed */
+    cr_assert_null(client_authenticate(client, TOKEN("\0alice\0secret")));
     memory_broker_close(&server);
 }

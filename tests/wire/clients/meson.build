@@ -35,6 +35,7 @@ client_tests = {
   'library': 900,
   'library_abi': 300,
   'login': 300,
+  'login_order': 300,
   'metrics': 300,
   'mirror': 300,
   'misbehaving': 300,
