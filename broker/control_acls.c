@@ -5,8 +5,8 @@
 #include "broker/authorization/rule_names.h"
 #include "broker/authorization/stored_rules.h"
 #include "broker/control.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "storage/error_text.h"
 
 static json_t *text_json(struct bytes text)
 {
@@ -187,7 +187,8 @@ static void change_rules(struct control *control, struct control_request *reques
     int status = log_commit(control->broker->storage, &call->writes);
     if (status)
         call_fail(call, status == -EMSGSIZE ? 400 : 503,
-            status == -EMSGSIZE ? STORED_RULES_TOO_MANY : c_strerror(-status));
+            status == -EMSGSIZE ? STORED_RULES_TOO_MANY
+                                : storage_error_text(control->broker->storage, status));
 }
 
 bool control_acls(struct control *control, struct control_request *request)

@@ -5,8 +5,8 @@
 #include "broker/control.h"
 #include "processors/transfer.h"
 #include "protocol/base/base64.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "storage/error_text.h"
 
 static void refuse(struct control_request *request, int status, const struct transfer *transfer)
 {
@@ -98,8 +98,9 @@ static void commit_tasks(struct control *control, struct control_request *reques
     if (refused)
         refuse(request, status, transfer);
     else
-        request->respond(
-            request, 503, control_error("can't store the tasks: %s", c_strerror(-status)));
+        request->respond(request, 503,
+            control_error(
+                "can't store the tasks: %s", storage_error_text(control->broker->storage, status)));
 }
 
 void control_import_tasks(

@@ -6,9 +6,9 @@
 #include "broker/authentication/credentials.h"
 #include "broker/control.h"
 #include "protocol/base/base64.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "protocol/error.h"
+#include "storage/error_text.h"
 
 /* ---- list ---- */
 
@@ -78,8 +78,9 @@ static void call_commit(struct control *control, struct user_call *call)
     if (!status)
         return;
     call_free(call);
-    request->respond(
-        request, 503, control_error("the change cannot be stored: %s", c_strerror(-status)));
+    request->respond(request, 503,
+        control_error("the change cannot be stored: %s",
+            storage_error_text(control->broker->storage, status)));
 }
 
 /* Decode a text in base64 into `to`. Returns null if it is invalid or too long. */

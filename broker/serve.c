@@ -326,9 +326,10 @@ static void print_apis(void)
 
 static int flush_stdout(void)
 {
-    if (fflush(stdout) == 0 && !ferror(stdout))
+    int status = terminal_flush();
+    if (status == 0)
         return EXIT_SUCCESS;
-    terminal_message("millrace serve: cannot write the output: %s\n", c_strerror(errno));
+    terminal_message("millrace serve: cannot write the output: %s\n", c_strerror(-status));
     return EXIT_FAILURE;
 }
 

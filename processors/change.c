@@ -22,6 +22,7 @@
 #include "processors/repartition.h"
 #include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "storage/error_text.h"
 
 /* Return the processor of the change that follows `after` in the list of processors, or the first
  * one if `after` is NULL. Returns NULL at the end. */
@@ -268,7 +269,7 @@ static void change_commit(struct change *change)
     if (r == -EAGAIN)
         return;
     change_fail(change, r, "can't %s its registration: %s", change->unload ? "delete" : "store",
-        c_strerror(-r));
+        storage_error_text(change->owner->storage, r));
     change_undo(change);
 }
 

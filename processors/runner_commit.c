@@ -7,6 +7,7 @@
 #include "processors/runner.h"
 #include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "storage/error_text.h"
 #include "storage/put_durability.h"
 
 static void runner_write_batch_done(struct write_batch *writes)
@@ -129,8 +130,8 @@ static void runner_commit_refused(struct runner *runner, int status)
     } else if (status == -ENOSPC && !runner->stopping) {
         if (!runner->disk_full_logged)
             platform_log(runner->owner->platform, LOG_WARNING,
-                "processor '%s' can't commit because the disk is full; it tries again every second",
-                runner->processor->name);
+                "processor '%s' can't commit because %s; it tries again every second",
+                runner->processor->name, storage_error_text(runner->owner->storage, status));
         runner->disk_full_logged = true;
         runner_set_timer(runner, runner_now_ns(runner) + RUNNER_FULL_MS * CLOCK_NS_PER_MS);
     } else if (status == -ENOSPC || status == -ESHUTDOWN || status == -EIO) {

@@ -39,6 +39,7 @@ storage_sources = files(
   'checkpoint_file.c',
   'compaction.c',
   'data_files.c',
+  'error_text.c',
   'time_lookup.c',
   'large_batch.c',
   'listing.c',

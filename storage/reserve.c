@@ -94,6 +94,7 @@ void reserve_restore(struct storage *storage, uint64_t available)
     writeback->reserve_used &= !storage->reserve_exists;
     writeback->full |= writeback->reserve_used &&
                        available < writeback->disk_free_min + reserve_space_kept(storage, false);
+    writeback->full_status = -ENOSPC;
     if (writeback->full)
         platform_log(storage->platform, LOG_WARNING,
             "the disk of %s is full: appends are refused until it has room for a reserve of "

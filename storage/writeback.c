@@ -20,6 +20,7 @@
 
 #include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "storage/error_text.h"
 #include "storage/reserve.h"
 #include "storage/storage_internal.h"
 #include "storage/wal/durability_rules.h"
@@ -170,12 +171,13 @@ static void writeback_retry_fired(struct timer *timer)
 
 void writeback_disk_full(struct storage *storage, int status)
 {
-    if (!storage->writeback.full)
-        platform_log(storage->platform, LOG_ERROR,
-            "the disk of %s is full (%s): appends are refused until it has free space",
-            storage->dir, status ? c_strerror(-status) : "too little free space");
-    storage->writeback.call_space_hook |= !storage->writeback.full;
+    bool was_full = storage->writeback.full;
+    storage->writeback.call_space_hook |= !was_full;
     storage->writeback.full = true;
+    storage->writeback.full_status = status;
+    if (!was_full)
+        platform_log(storage->platform, LOG_ERROR, "%s: appends are refused while %s", storage->dir,
+            storage_error_text(storage, -ENOSPC));
     storage->writeback.paused |= status != 0;
     timer_set(storage->platform->timers, &storage->writeback.retry_timer,
         clock_monotonic_ns(storage->platform->clock) + WRITEBACK_RETRY_MS * CLOCK_NS_PER_MS);

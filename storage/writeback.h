@@ -56,6 +56,7 @@ struct writeback {
     uint64_t requested_lsn;
     bool all_requested; /* write everything back, because a commit found the ring full */
     bool full;          /* the disk is full: appends are refused */
+    int full_status;    /* the error that has set `full`; 0: less than disk_free_min is free */
     /* call hooks.space soon, because a commit that was refused may have another result now */
     bool call_space_hook;
     bool paused;            /* start no jobs until retry_timer fires */

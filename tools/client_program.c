@@ -40,7 +40,7 @@ int client_program_run(char **argv)
     char *slash = strrchr(self, '/');
     if (slash)
         *slash = '\0';
-    (void)fflush(stdout);
+    (void)terminal_flush();
     if (try_client(self, "millrace-client", argv) &&
         try_client(self, "../libexec/millrace/millrace-client", argv))
         terminal_message("millrace: the program millrace-client is missing; it must be in %s or "

@@ -334,15 +334,12 @@ static const struct command *find_command(const struct command *group, const cha
  * returns EXIT_FAILED instead of EXIT_DONE. A pipe that its reader has closed is not an error. */
 static int finish_output(const char *path, int code)
 {
-    bool broken = ferror(stdout) != 0;
+    int status = terminal_flush();
 
-    if (fflush(stdout) != 0 || broken) {
-        if (errno == EPIPE)
-            return code;
-        terminal_message("%s: cannot write the output: %s\n", path, strerror(errno));
-        return code == EXIT_DONE ? EXIT_FAILED : code;
-    }
-    return code;
+    if (status == 0 || status == -EPIPE)
+        return code;
+    terminal_message("%s: cannot write the output: %s\n", path, strerror(-status));
+    return code == EXIT_DONE ? EXIT_FAILED : code;
 }
 
 static int run_leaf(const struct command *command, const char *path, int argc, char **argv)

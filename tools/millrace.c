@@ -113,9 +113,10 @@ static int run_single(const struct command *commands, int argc, char **argv)
 static int print_text(const char *text)
 {
     terminal_print("%s", text);
-    if (fflush(stdout) == 0 && !ferror(stdout))
+    int status = terminal_flush();
+    if (status == 0)
         return EXIT_DONE;
-    terminal_message("millrace: cannot write the output: %s\n", strerror(errno));
+    terminal_message("millrace: cannot write the output: %s\n", strerror(-status));
     return EXIT_FAILED;
 }
 

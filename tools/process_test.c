@@ -94,7 +94,7 @@ static void flush_output(struct test *test)
 {
     /* command_main reports an error of stdout. */
     (void)terminal_data(bytes_of(test->out.data, test->out.len));
-    (void)fflush(stdout);
+    (void)terminal_flush();
     test->out.len = 0;
 }
 

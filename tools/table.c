@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "protocol/base/mem.h"
+#include "protocol/base/terminal.h"
 #include "tools/character.h"
 
 enum {
@@ -119,6 +120,8 @@ static bool print_line(const struct table *table, struct layout *layout, FILE *t
         more = more || layout->rests[c][0];
     }
     (void)fputc('\n', to);
+    if (to == stdout)
+        (void)terminal_status();
     return more;
 }
 

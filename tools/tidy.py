@@ -91,6 +91,7 @@ EXEMPT = {
     ("calls", "protocol/base/process.c"): "opens placeholders for closed standard descriptors",
     ("calls", "protocol/base/scope.c"): "check_failed ends the process, or leaves the work of a broker in a program",
     ("globals", "protocol/base/scope.c"): "the scope of a thread: check_failed has no argument for it",
+    ("globals", "protocol/base/terminal.c"): "the first error of stdout, which belongs to the process",
     ("calls", "processors/task/host.c"): "a failed host call must not jump over the frames of a callback",
     ("calls", "storage/platform/clock.c"): "the system clock",
     ("calls", "storage/platform/disk_posix.c"): "system calls for files",

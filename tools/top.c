@@ -84,7 +84,7 @@ static int print_each(
     const struct top_settings *settings, json_t *before, char error[CONTROL_ERROR_SIZE])
 {
     int code = EXIT_DONE;
-    for (bool last = false; !code && !last; last = settings->once || fflush(stdout) != 0) {
+    for (bool last = false; !code && !last; last = settings->once || terminal_flush() < 0) {
         json_t *now = NULL;
         struct top_figures figures;
         (void)poll(NULL, 0, REFRESH_MS);

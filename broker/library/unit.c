@@ -14,6 +14,7 @@
 #include "protocol/error.h"
 #include "protocol/murmur2.h"
 #include "protocol/record.h"
+#include "storage/error_text.h"
 
 /* Records of a unit for one partition: as many as fit into a record batch. */
 struct part {
@@ -294,7 +295,11 @@ static int refuse(struct unit_call *call, int status)
             error, KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION, "a topic of the unit was deleted");
     if (status == -ESHUTDOWN)
         return library_stopped(call->call.broker, error);
-    return library_system_error(error, status, "can't write the unit");
+    int code = library_error(error, MILLRACE_ESYSTEM, "can't write the unit: %s",
+        storage_error_text(call->call.broker->server.broker->storage, status));
+    if (error)
+        error->system = -status;
+    return code;
 }
 
 static void end_unit(struct unit_call *call, int code)

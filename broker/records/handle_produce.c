@@ -59,6 +59,7 @@
 #include "protocol/base/mem.h"
 #include "protocol/error.h"
 #include "protocol/messages.h"
+#include "storage/error_text.h"
 #include "storage/large_batch.h"
 
 enum {
@@ -132,6 +133,13 @@ static void produce_fail_row(
     row->error_code = code;
     row->base_offset = -1;
     row->error_message = message;
+}
+
+/* Returns the message for an error of the storage: a text if its code does not tell the cause. */
+static struct bytes produce_message_of(const struct request *request, int status)
+{
+    return status == -ENOSPC ? bytes_text(storage_error_text(request->broker->storage, status))
+                             : bytes_of(NULL, 0);
 }
 
 /* Counts the errors in the response and returns whether there are any. */
@@ -600,12 +608,12 @@ static void produce_count_records(struct broker *broker, const struct write_batc
 /* Sets the results in the rows of a write batch. If `appends` is NULL, all rows get the error
  * `code`. */
 static void produce_fill_rows(struct produce_part **chosen,
-    const struct write_batch_append *appends, size_t count, int16_t code)
+    const struct write_batch_append *appends, size_t count, int16_t code, struct bytes message)
 {
     for (size_t i = 0; i < count; i++) {
         struct produce_response_partition_produce_response *row = chosen[i]->row;
         if (!appends) {
-            produce_fail_row(row, code, bytes_of(NULL, 0));
+            produce_fail_row(row, code, message);
             continue;
         }
         row->base_offset = appends[i].base_offset;
@@ -622,7 +630,8 @@ static void produce_large_written(struct large_batch *large, int status)
         return;
     }
     if (status) {
-        produce_fail_row(produce->large_part->row, request_error_of(status), bytes_of(NULL, 0));
+        produce_fail_row(produce->large_part->row, request_error_of(status),
+            produce_message_of(produce->request, status));
         produce->large_part->preparation = NULL;
     }
     produce_commit_in_order(produce->request);
@@ -641,7 +650,7 @@ static int produce_write_large(
     int error = large_batch_write(request->broker->storage, &produce->large);
     if (!error)
         return -EINPROGRESS;
-    produce_fail_row(part->row, request_error_of(error), bytes_of(NULL, 0));
+    produce_fail_row(part->row, request_error_of(error), produce_message_of(request, error));
     part->preparation = NULL;
     return 0;
 }
@@ -680,14 +689,14 @@ static int produce_commit_batch(struct request *request)
     int16_t code = produce_join_transaction(request, &join, &commit->writes, chosen);
     if (count == 0 || code) {
         commit_drop(commit);
-        produce_fill_rows(chosen, NULL, count, code);
+        produce_fill_rows(chosen, NULL, count, code, bytes_of(NULL, 0));
     } else {
         commit->writes.acks = body->acks;
         int error = commit_run(commit);
         if (error == -EAGAIN)
             return error;
-        produce_fill_rows(
-            chosen, error ? NULL : commit->writes.appends, count, request_error_of(error));
+        produce_fill_rows(chosen, error ? NULL : commit->writes.appends, count,
+            request_error_of(error), produce_message_of(request, error));
         if (!error) {
             produce_count_records(request->broker, &commit->writes);
             produce_apply_join(request, &join);

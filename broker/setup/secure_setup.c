@@ -437,7 +437,7 @@ static void print_help(const struct secure_setup *setup, const char *address)
                    "'%s/" LIBRDKAFKA_PROPERTIES "'.\n"
                    "\n",
         directory);
-    (void)fflush(stdout);
+    (void)terminal_flush();
     mem_free(socket);
 }
 

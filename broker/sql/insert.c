@@ -7,10 +7,10 @@
 #include "processors/sql/language/parse.h"
 #include "processors/sql/live/declare.h"
 #include "processors/sql/rows/written.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "protocol/murmur2.h"
 #include "protocol/record.h"
+#include "storage/error_text.h"
 
 struct inserting {
     struct sql_service *service;
@@ -133,7 +133,8 @@ static void insert_rows(struct sql_service *service, struct sql_call *call,
     else if (r == -EMSGSIZE)
         sql_call_fail(call, 400, "a row is larger than max.message.bytes of its topic");
     else
-        sql_call_fail(call, 503, "can't append the records: %s", c_strerror(-r));
+        sql_call_fail(call, 503, "can't append the records: %s",
+            storage_error_text(service->broker->storage, r));
     free_inserting(inserting);
 }
 

@@ -11,9 +11,9 @@
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/words.h"
 #include "processors/sql/live/module.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/url_passwords.h"
+#include "storage/error_text.h"
 
 struct operation *operation_create(struct sql_service *service, struct sql_call *call)
 {
@@ -117,7 +117,8 @@ static void commit(struct operation *operation, void (*next)(struct operation *o
     if (r == 0)
         return;
     write_batch_done(&operation->writes);
-    operation_fail(operation, 503, "can't store the declaration: %s", c_strerror(-r));
+    operation_fail(operation, 503, "can't store the declaration: %s",
+        storage_error_text(operation->service->broker->storage, r));
 }
 
 void operation_move_entry(

@@ -1,6 +1,8 @@
 /* terminal.c - see terminal.h. */
 #include "protocol/base/terminal.h"
 
+#include <errno.h>
+#include <stdatomic.h>
 #include <stdio.h>
 
 #include "protocol/base/mem.h"
@@ -59,6 +61,8 @@ static void print_filtered(FILE *to, const char *format, va_list arguments)
     va_end(again);
     text[terminal_filter(text, (size_t)len, true)] = '\0';
     (void)fputs(to == stderr ? url_passwords_hide(text) : text, to);
+    if (to == stdout)
+        (void)terminal_status();
     mem_free(text);
 }
 
@@ -107,16 +111,35 @@ void terminal_json(struct bytes json)
         struct terminal_character one = terminal_character(bytes_of(json.data + at, json.len - at));
         if (!one.printable && one.code >= ' ') { /* so it is in a string */
             (void)terminal_data(bytes_of(json.data + from, at - from));
-            (void)printf("\\u%04x", one.code);
+            terminal_print("\\u%04x", one.code);
             from = at + one.len;
         }
         at += one.len - 1;
     }
     (void)terminal_data(bytes_of(json.data + from, json.len - from));
-    (void)putchar('\n');
+    (void)terminal_data(bytes_text("\n"));
 }
 
 bool terminal_data(struct bytes data)
 {
-    return !data.len || fwrite(data.data, 1, data.len, stdout) == data.len;
+    if (data.len)
+        (void)fwrite(data.data, 1, data.len, stdout);
+    return terminal_status() == 0;
+}
+
+/* ---- errors ---------------------------------------------------------------------------------- */
+
+int terminal_status(void)
+{
+    static atomic_int first;
+
+    if (!first && ferror(stdout))
+        first = errno ? -errno : -EIO;
+    return first;
+}
+
+int terminal_flush(void)
+{
+    (void)fflush(stdout);
+    return terminal_status();
 }

@@ -2,8 +2,8 @@
  * terminal.h - all output of the programs on standard output and standard error.
  *
  * Records, names and the errors of servers are texts of other people. In a message they must not
- * send commands to a terminal, nor reorder the line. The errors of stdout are those of stdio: the
- * program checks them with fflush at its end.
+ * send commands to a terminal, nor reorder the line. A program checks for errors of stdout with
+ * terminal_flush at its end.
  */
 #ifndef BASE_TERMINAL_H
 #define BASE_TERMINAL_H
@@ -37,7 +37,13 @@ void terminal_erase_line(void);
 
 /* Print compact JSON and a newline on stdout. Characters that are not printable become \uXXXX. */
 void terminal_json(struct bytes json);
-/* Write data for programs to stdout byte for byte. Returns false after an error, with errno. */
+/* Write data for programs to stdout byte for byte. Returns false after an error. */
 bool terminal_data(struct bytes data);
+
+/* Return the first error of stdout as -errno, or 0. Call it right after writing to stdout with
+ * other functions than these: stdio keeps only the fact of an error, not its cause. */
+int terminal_status(void);
+/* Flush stdout and return terminal_status(). */
+int terminal_flush(void);
 
 #endif

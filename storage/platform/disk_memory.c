@@ -609,3 +609,11 @@ void disk_memory_set_fault(struct disk *disk, int status)
     memory->fault = status;
     (void)unlock(memory, 0);
 }
+
+bool disk_memory_is_limited(struct disk *disk)
+{
+    if (disk->table->space != memory_space)
+        return false;
+    struct memory *memory = lock(disk);
+    return unlock(memory, memory->fault) == 0;
+}

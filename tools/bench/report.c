@@ -256,5 +256,5 @@ void report_print(const struct bench *bench)
         print_report(bench, &figures);
     else
         print_tables(bench, &figures);
-    (void)fflush(stdout);
+    (void)terminal_flush();
 }

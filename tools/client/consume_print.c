@@ -13,13 +13,13 @@ void consume_flush(struct consume *consume)
 {
     if (consume->out.len == 0)
         return;
-    bool failed =
-        !terminal_data(bytes_of(consume->out.data, consume->out.len)) || fflush(stdout) != 0;
+    (void)terminal_data(bytes_of(consume->out.data, consume->out.len));
+    int status = terminal_flush();
     consume->out.len = 0;
-    if (!failed)
+    if (status == 0)
         return;
     consume->reader_gone = true;
-    if (errno != EPIPE)
+    if (status != -EPIPE)
         /* command_main sees the error of stdout and prints a message */
         consume->code = EXIT_FAILED;
 }

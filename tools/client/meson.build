@@ -1,7 +1,8 @@
 # The program millrace-client; the console is in ../console.
 tools_client_main = files('cluster.c', 'cluster_version.c', 'consume.c', 'consume_group.c', 'consume_print.c',
   'consume_topics.c', 'group_info.c', 'groups.c', 'groups_delete.c', 'groups_reset.c', 'main.c', 'message.c',
-  'metadata.c', 'produce.c', 'run.c', 'run_input.c', 'run_output.c', 'sender.c', 'session.c', 'sql.c', 'sql_broker.c',
+  'metadata.c', 'produce.c', 'refusal.c',
+  'run.c', 'run_input.c', 'run_output.c', 'sender.c', 'session.c', 'sql.c', 'sql_broker.c',
   'sql_kafka.c', 'sql_local.c', 'sql_print.c', 'sql_shell.c', 'start.c', 'targets.c', 'task_offsets.c',
   'topic_configs.c', 'topics.c', 'topics_alter.c', 'topics_describe.c', 'topics_trim.c', 'workbook.c',
   'zip_writer.c')

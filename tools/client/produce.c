@@ -8,7 +8,7 @@
  * Exit codes:
  * - 1: a record is invalid (bad JSON, too long), or the broker refused records. The records before
  *   an invalid one, and all records that the broker did not refuse, are still delivered.
- * - 3: no delivery was confirmed for --timeout. Without --timeout the limit is message.timeout.ms
+ * - 3: no broker answered for --timeout. Without --timeout the limit is message.timeout.ms
  *   for each record, which is enough for a restart of the broker.
  * - 130: SIGINT or SIGTERM ended the input. Records that were read before are still delivered,
  *   unless a second signal arrives.
@@ -29,6 +29,7 @@
 #include "tools/client/interrupt.h"
 #include "tools/client/line.h"
 #include "tools/client/record.h"
+#include "tools/client/refusal.h"
 #include "tools/client/sender.h"
 #include "tools/client/text.h"
 
@@ -331,7 +332,7 @@ static void print_summary(const struct produce *produce, uint64_t unknown, const
     print_notes(produce);
     for (size_t i = 0; i < SENDER_REASONS_MAX && sender->reasons[i].count; i++)
         command_error(&settings->common.settings, "%" PRIu64 " not delivered: %s (%s)",
-            sender->reasons[i].count, rd_kafka_err2str(sender->reasons[i].error),
+            sender->reasons[i].count, refusal_text(sender->reasons[i].error),
             rd_kafka_err2name(sender->reasons[i].error));
     if (unknown)
         command_error(&settings->common.settings,
@@ -354,9 +355,9 @@ static int finish_deliveries(struct produce *produce, int code)
         code = session_failed(&sender->session, "deliveries", RD_KAFKA_RESP_ERR__TIMED_OUT, NULL);
         sender_give_up(sender);
     }
+    const char *late = code == EXIT_UNREACHABLE ? "when the broker stopped answering" : "in time";
     uint64_t unknown = sender->sent - sender->delivered - sender->failed;
-    print_summary(produce, unknown,
-        ended == EXIT_UNREACHABLE ? "when the broker stopped answering" : "when interrupted");
+    print_summary(produce, unknown, ended == EXIT_UNREACHABLE ? late : "when interrupted");
     if (code)
         return code;
     if (sender->failed)

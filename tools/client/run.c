@@ -175,6 +175,7 @@ static int connect_producer(struct run *run)
         rd_kafka_conf_destroy(conf);
         return code;
     }
+    run->producer.watches_refusals = true;
     return session_open(&run->producer, RD_KAFKA_PRODUCER, conf);
 }
 

@@ -12,6 +12,10 @@ enum { PURGE_WAIT_MS = 1000 };
 
 static void count_failure(struct sender *sender, rd_kafka_resp_err_t error)
 {
+    rd_kafka_resp_err_t refusal = session_refusal(&sender->session);
+
+    if (error == RD_KAFKA_RESP_ERR__MSG_TIMED_OUT && refusal)
+        error = refusal;
     sender->failed++;
     for (size_t i = 0; i < SENDER_REASONS_MAX; i++) {
         if (sender->reasons[i].count && sender->reasons[i].error != error)
@@ -156,6 +160,7 @@ int sender_open(struct sender *sender, rd_kafka_conf_t *conf, const char *name)
     const struct rd_kafka_metadata *metadata;
 
     rd_kafka_conf_set_dr_msg_cb(conf, delivery_reported);
+    sender->session.watches_refusals = true;
     int code = session_open(&sender->session, RD_KAFKA_PRODUCER, conf);
     if (!code)
         code = session_topic(&sender->session, name, true, &metadata);

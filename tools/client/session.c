@@ -20,6 +20,7 @@
 
 #include "protocol/base/mem.h"
 #include "protocol/base/terminal.h"
+#include "tools/client/refusal.h"
 
 enum {
     /* after this time without an answer, print that the command waits */
@@ -101,6 +102,35 @@ static void log_severe(const rd_kafka_t *rk, int level, const char *facility, co
 {
     if (level <= LOG_CRIT || level == LOG_DEBUG)
         log_everything(rk, level, facility, text);
+}
+
+/* A producer's threads end in session_close, so this function may use the session. */
+static void log_watching(const rd_kafka_t *rk, int level, const char *facility, const char *text)
+{
+    struct session *session = rd_kafka_opaque(rk);
+    rd_kafka_resp_err_t refusal;
+
+    if (refusal_parse(facility, text, &refusal))
+        session->refusal = refusal;
+    if (level != LOG_DEBUG || !session->hides_debug)
+        (session->common->verbose ? log_everything : log_severe)(rk, level, facility, text);
+}
+
+/* Turn on the part of the debug log that has the refusals, unless the user has chosen parts. */
+static int watch_refusals(struct session *session, rd_kafka_conf_t *conf)
+{
+    char debug[ERROR_TEXT_SIZE] = "";
+    size_t size = sizeof(debug);
+
+    (void)rd_kafka_conf_get(conf, "debug", debug, &size);
+    session->hides_debug = !debug[0];
+    rd_kafka_conf_set_log_cb(conf, log_watching);
+    return debug[0] ? EXIT_DONE : session_set(session->common, conf, "debug", REFUSAL_DEBUG);
+}
+
+rd_kafka_resp_err_t session_refusal(const struct session *session)
+{
+    return session->lost_ms ? RD_KAFKA_RESP_ERR_NO_ERROR : (rd_kafka_resp_err_t)session->refusal;
 }
 
 int session_set(
@@ -216,6 +246,8 @@ int session_open(struct session *session, rd_kafka_type_t type, rd_kafka_conf_t 
         code = session_preset(session, conf, "reconnect.backoff.max.ms", "1000");
     if (!code)
         code = set_properties(common, conf);
+    if (!code && session->watches_refusals)
+        code = watch_refusals(session, conf);
     if (code) {
         rd_kafka_conf_destroy(conf);
         return code;
@@ -282,6 +314,13 @@ void session_waiting(struct session *session)
     const struct rd_kafka_metadata *metadata;
     int64_t now = session_now_ms();
 
+    /* Other errors, such as a change of the leader, are normal and pass quickly. */
+    if (session_refusal(session) == RD_KAFKA_RESP_ERR_KAFKA_STORAGE_ERROR &&
+        !session->refusal_printed) {
+        terminal_message("waiting for %s: %s\n", session->bootstrap,
+            refusal_text(RD_KAFKA_RESP_ERR_KAFKA_STORAGE_ERROR));
+        session->refusal_printed = true;
+    }
     if (!session->lost_ms || now - session->lost_ms < PRINT_WAIT_AFTER_MS ||
         now - session->checked_ms < CHECK_EVERY_MS)
         return;
@@ -350,6 +389,13 @@ static int session_unreachable(struct session *session)
 int session_failed(
     struct session *session, const char *what, rd_kafka_resp_err_t error, const char *text)
 {
+    rd_kafka_resp_err_t refusal = session_refusal(session);
+
+    if (refusal &&
+        (error == RD_KAFKA_RESP_ERR__TIMED_OUT || error == RD_KAFKA_RESP_ERR__MSG_TIMED_OUT)) {
+        error = refusal;
+        text = refusal_text(refusal);
+    }
     if (is_connection_error(error)) {
         rd_kafka_poll(session->rk, 0);
         command_error(&session->common->settings, "%s: no answer from the broker: %s%s%s", what,

@@ -40,8 +40,12 @@ struct session {
     bool authentication_failed;
     /* when librdkafka reported that all brokers are down; 0: not since the last response */
     int64_t lost_ms;
-    int64_t checked_ms;   /* when session_waiting last requested metadata */
-    bool waiting_printed; /* the message "waiting for ..." was printed */
+    int64_t checked_ms;    /* when session_waiting last requested metadata */
+    bool waiting_printed;  /* the message "waiting for ..." was printed */
+    bool watches_refusals; /* set it before session_open, for session_refusal */
+    bool hides_debug;      /* only session_refusal needs the debug log */
+    _Atomic int refusal;   /* written by librdkafka's threads */
+    bool refusal_printed;
 };
 
 /* Return whether the options or $MILLRACE_PROFILE name a cluster. */
@@ -95,11 +99,14 @@ int session_metadata(
 int session_topic(struct session *session, const char *topic, bool create,
     const struct rd_kafka_metadata **ret) MUST_CHECK;
 
+/* Return the error with which a broker has answered the last produce request (refusal.h), or 0. */
+rd_kafka_resp_err_t session_refusal(const struct session *session);
+
 /* Return whether `error` is a connection error after which librdkafka tries again. */
 bool session_error_is_temporary(rd_kafka_resp_err_t error);
 
 /* Print that `what` failed. The reason is `text` or, if that is NULL, the description of `error`.
- * Returns the exit code. */
+ * For a timeout it is session_refusal, if there is one. Returns the exit code. */
 int session_failed(
     struct session *session, const char *what, rd_kafka_resp_err_t error, const char *text);
 

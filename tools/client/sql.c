@@ -60,7 +60,7 @@ void sql_complain(const struct sql_backend *backend, const char *format, ...)
     va_start(args, format);
     (void)vsnprintf(text, sizeof(text), format, args);
     va_end(args);
-    (void)fflush(stdout);
+    (void)terminal_flush();
     terminal_message("%s\n", text);
 }
 
@@ -93,6 +93,8 @@ static int execute_one(struct sql_backend *backend, struct bytes text, bool shel
     int code = backend->execute(backend, text, &printer, ret_end);
     if (backend->workbook && workbook_error(backend->workbook))
         code = EXIT_FAILED;
+    if (code == EXIT_INTERRUPTED && terminal_status() < 0) /* the output has ended the query */
+        code = terminal_status() == -EPIPE ? EXIT_DONE : EXIT_FAILED;
     if (shell && !code && printer.column_count)
         terminal_print("(%llu row%s, %.3f s)\n", (unsigned long long)printer.rows,
             printer.rows == 1 ? "" : "s", (double)(session_now_ms() - started) / 1000);

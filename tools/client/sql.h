@@ -50,7 +50,7 @@ struct sql_printer {
 
 /* Set the columns, a JSON array of {"name", "type"}. */
 void sql_print_columns(struct sql_printer *printer, struct bytes columns);
-/* Print rows, a JSON array of arrays. Returns false if the workbook can take no more. */
+/* Print rows, a JSON array of arrays. Returns false if the output can take no more. */
 bool sql_print_rows(struct sql_printer *printer, struct bytes rows);
 /* Print the message of a statement without rows; only for people. */
 void sql_print_message(const struct sql_printer *printer, const char *message);

@@ -156,7 +156,7 @@ static void print_json_row(const struct sql_printer *printer, struct bytes row)
 void sql_print_flush(struct sql_printer *printer)
 {
     struct table table;
-    (void)fflush(stdout);
+    (void)terminal_flush();
     if (printer->output != OUTPUT_TABLE || !printer->column_count ||
         (!printer->cell_count && printer->heads))
         return;
@@ -182,7 +182,7 @@ void sql_print_flush(struct sql_printer *printer)
     free_texts(printer->cells, printer->cell_count);
     printer->cell_count = 0;
     printer->heads = true;
-    (void)fflush(stdout);
+    (void)terminal_flush();
 }
 
 static void keep_row(struct sql_printer *printer, struct bytes row)
@@ -223,7 +223,9 @@ bool sql_print_rows(struct sql_printer *printer, struct bytes rows)
         else
             print_csv(printer, row);
     }
-    return !printer->workbook || !workbook_error(printer->workbook);
+    if (printer->workbook)
+        return !workbook_error(printer->workbook);
+    return printer->output == OUTPUT_KEPT || terminal_status() == 0;
 }
 
 void sql_print_message(const struct sql_printer *printer, const char *message)

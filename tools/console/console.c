@@ -133,7 +133,7 @@ static void print_start(const struct server *server)
         terminal_print("%s shows the cluster of %s%s\n", url,
             server->console.cluster.session.bootstrap,
             server->console.writable ? "" : ", without writing");
-    (void)fflush(stdout);
+    (void)terminal_flush();
     mem_free(url);
 }
 

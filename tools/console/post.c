@@ -10,6 +10,7 @@
 #include <stdio.h>
 
 #include "protocol/base/mem.h"
+#include "tools/client/refusal.h"
 #include "tools/console/console.h"
 #include "tools/console/post_body.h"
 
@@ -44,6 +45,7 @@ static int open_producer(struct cluster *cluster, struct session *session)
     } properties[] = {
         { "partitioner", "murmur2_random" }, /* as `millrace produce` and Java */
         { "linger.ms", "0" }, { "message.timeout.ms", timeout_ms },
+        { "retries", "10" }, /* then librdkafka reports the broker's error, and not a timeout */
         { "message.max.bytes", size_max }, /* the broker has the limit that counts */
     };
     rd_kafka_conf_t *conf = cluster_conf(cluster, session);
@@ -137,7 +139,7 @@ static void handle_body(struct console *console, struct http *http, const struct
     }
     struct delivery result = send_record(cluster, rk, body);
     if (result.error)
-        cluster_failed(cluster, http, body->topic, result.error, NULL);
+        cluster_failed(cluster, http, body->topic, result.error, refusal_text(result.error));
     else
         cluster_respond(http, 200,
             json_pack("{s:i, s:I}", "partition", (int)result.partition, "offset",

@@ -83,7 +83,7 @@ void mirror_report(const struct mirror *mirror, json_t *json, const char *format
         terminal_print("\n");
         json_decref(json);
     }
-    (void)fflush(stdout);
+    (void)terminal_flush();
 }
 
 /* ---- opening and closing --------------------------------------------------------------------- */

@@ -41,7 +41,9 @@ static int write_failed(struct mirror *mirror, rd_kafka_resp_err_t error, const 
     if (is_fenced(error) || is_fenced(rd_kafka_fatal_error(mirror->writer.rk, NULL, 0)))
         return mirror_refuse(mirror, "another mirror of the same topics has taken over");
     mirror->refused = is_lasting(error);
-    return session_failed(&mirror->writer, "writing to the target", error, text);
+    int code = session_failed(&mirror->writer, "writing to the target", error, text);
+    /* The mirror waits for a target with a full disk as for one that does not answer. */
+    return session_error_is_temporary(error) ? EXIT_UNREACHABLE : code;
 }
 
 /* Return the exit code for the result of a call of librdkafka, and free the result. */
@@ -95,7 +97,7 @@ int copy_open_writer(struct mirror *mirror)
         "compression.type", "lz4", NULL };
     rd_kafka_conf_t *conf = session_conf(session, &mirror->target.common);
 
-    session->no_warnings = true;
+    session->no_warnings = session->watches_refusals = true;
     rd_kafka_conf_set_dr_msg_cb(conf, delivered);
     int code = side_open_client(session, RD_KAFKA_PRODUCER, conf, presets);
     mem_free(id);

@@ -206,25 +206,37 @@ TEST(library, a_directory_belongs_to_one_broker)
     mem_free(remove);
 }
 
+/* Commit until the broker refuses, and check that the error has the text `cause`. */
+static void commit_until_refused(millrace_broker *broker, const char *cause)
+{
+    char *value = mem_zalloc(1, 200000);
+    const char *const topics[] = { "posts", NULL };
+    mr_out record = { .size = sizeof(record), .value = mr_bytes(value, 200000) };
+    millrace_unit unit = { .size = sizeof(unit), .topics = topics, .records = &record, .count = 1 };
+    millrace_error error = { 0 };
+    int code = 0;
+    for (int i = 0; (code == 0 || code == MILLRACE_ETIME) && i < 1000; i++)
+        code = millrace_commit(broker, &unit, 1000, &error);
+    cr_assert(code == MILLRACE_ESYSTEM && error.system == ENOSPC && strstr(error.text, cause),
+        "%d %s", code, error.text);
+    mem_free(value);
+}
+
+TEST(library, the_limit_of_data_in_memory_is_named)
+{
+    const char *const settings[] = { "log.dirs=:memory:", "memory.data.limit.bytes=67108864",
+        NULL };
+    millrace_broker *broker = open_with(settings, NULL);
+    commit_until_refused(broker, "memory.data.limit.bytes");
+    cr_assert_eq(millrace_close(broker, NULL), 0);
+}
+
 TEST(library, a_full_disk_refuses_records_until_it_has_room)
 {
     millrace_broker *broker = open_with(in_memory, NULL);
-    char *value = mem_zalloc(1, 200001);
-    memset(value, 'x', 200000);
-    millrace_error error = { 0 };
     cr_assert_eq(millrace_ask(broker, "POST /v1/faults", "{\"disk\": \"full\"}", NULL, NULL), 0);
-    int code = 0;
-    for (int i = 0; code == 0 && i < 1000; i++) {
-        const char *const topics[] = { "posts", NULL };
-        mr_out record = { .size = sizeof(record), .value = mr_bytes(value, 200000) };
-        millrace_unit unit = {
-            .size = sizeof(unit), .topics = topics, .records = &record, .count = 1
-        };
-        code = millrace_commit(broker, &unit, 1000, &error);
-    }
-    cr_assert(code == MILLRACE_ESYSTEM || code == MILLRACE_ETIME, "%d %s", code, error.text);
+    commit_until_refused(broker, "the disk is full");
     cr_assert_eq(millrace_ask(broker, "POST /v1/faults", "{\"disk\": \"free\"}", NULL, NULL), 0);
-    mem_free(value);
     cr_assert_eq(millrace_close(broker, NULL), 0);
 }
 

@@ -28,6 +28,7 @@ client_tests = {
   'consumer_groups': 600,
   'delegation_tokens': 300,
   'file_ranges': 120,
+  'full_disk': 120,
   'groups': 600,
   'hidden_secrets': 300,
   'image': 300,

@@ -123,7 +123,7 @@ def test_a_file_that_may_not_grow() -> None:
                 error = refused.error
                 break
         assert error == STORAGE_ERROR, (error, broker.log_tail())
-        assert re.search(r"is full \(File too large\)", broker.log_text()), broker.log_tail()
+        assert re.search(r"has reached the limit of its size", broker.log_text()), broker.log_tail()
         book.check(broker)
         limit_files(broker, resource.RLIM_INFINITY)
         wait_for_line(broker, "has free space again")
