@@ -163,45 +163,70 @@ static const char *own_setting(const struct topic *topic, const char *name)
     return NULL;
 }
 
-/* Write the retention of a new topic. Returns false if it has the default one. */
-static bool write_retention(const struct operation *operation,
-    const struct sql_statement *statement, struct bytes like, char ret[32])
+/* Return the property `partitions` of a statement, or 0 if it has none. */
+static int32_t partitions_of(const struct sql_statement *statement)
+{
+    struct sql_value partitions = value_int(0);
+    if (sql_property(statement, "partitions").data)
+        (void)sql_text_read(
+            sql_property(statement, "partitions"), sql_type_of(SQL_BIGINT), &partitions);
+    return (int32_t)partitions.i;
+}
+
+/* Return the property `retention` of a statement in ms, or -1 if it has none. */
+static int64_t retention_of(const struct sql_statement *statement)
 {
     int64_t ms;
-    if (statement && sql_interval_text(sql_property(statement, "retention"), &ms)) {
-        (void)snprintf(ret, 32, "%lld", (long long)ms);
-        return true;
-    }
-    const struct topic *source =
-        like.data ? storage_topic(operation->service->broker->storage, like) : NULL;
-    const char *found = own_setting(source, "retention.ms");
-    (void)snprintf(ret, 32, "%s", found ? found : "");
-    return found;
+    return sql_interval_text(sql_property(statement, "retention"), &ms) ? ms : -1;
+}
+
+/* Add to the response which properties of the statement have no effect: its topic exists. */
+static void note_unused_properties(
+    struct operation *operation, const struct sql_statement *statement, const struct topic *topic)
+{
+    int64_t ms = retention_of(statement);
+    bool retention = ms >= 0 && (topic->config.retention_ms != ms ||
+                                    !(topic->config.cleanup_policy & CLEANUP_DELETE));
+    bool partitions = partitions_of(statement) && partitions_of(statement) != topic->log_count;
+    size_t len = strlen(operation->message);
+    if (retention || partitions)
+        (void)snprintf(operation->message + len, sizeof(operation->message) - len,
+            " Its topic exists already, so %s no effect; see `millrace topics alter`.",
+            !partitions  ? "retention has"
+            : !retention ? "partitions has"
+                         : "partitions and retention have");
 }
 
 void operation_create_topic(struct operation *operation, const struct sql_statement *statement,
     struct bytes like, void (*next)(struct operation *operation))
 {
     struct broker *broker = operation->service->broker;
-    char names[2][24] = { "cleanup.policy", "retention.ms" }, policy[] = "compact", kept[32];
-    struct topic_config_entry entries[2] = { { names[0], policy }, { names[1], kept } };
-    bool compact = statement && statement->table;
-    bool retention = write_retention(operation, statement, like, kept);
-    struct sql_value partitions = value_int(statement ? 0 : 1); /* 0: the broker's default */
-    if (statement && sql_property(statement, "partitions").data)
-        (void)sql_text_read(
-            sql_property(statement, "partitions"), sql_type_of(SQL_BIGINT), &partitions);
-    struct topic_change change = { .broker = broker,
-        .name = operation->topic,
-        .partitions = (int32_t)partitions.i,
-        .entries = compact ? entries : entries + 1,
-        .entry_count = (size_t)compact + retention,
-        .done = topic_changed,
-        .context = operation };
-    if (storage_topic(broker->storage, bytes_text(operation->topic))) {
+    const struct topic *topic = storage_topic(broker->storage, bytes_text(operation->topic));
+    if (topic) {
+        if (statement)
+            note_unused_properties(operation, statement, topic);
         next(operation);
         return;
     }
+    char names[2][24] = { "cleanup.policy", "retention.ms" }, policy[24], kept[32];
+    struct topic_config_entry entries[2] = { { names[0], policy }, { names[1], kept } };
+    bool table = statement && statement->table;
+    int64_t ms = statement ? retention_of(statement) : -1;
+    const char *inherited =
+        own_setting(like.data ? storage_topic(broker->storage, like) : NULL, "retention.ms");
+    /* A table loses old rows only if its own statement asks for that. */
+    (void)snprintf(policy, sizeof(policy), "%s", ms >= 0 ? "compact,delete" : "compact");
+    if (ms >= 0)
+        (void)snprintf(kept, sizeof(kept), "%lld", (long long)ms);
+    else
+        (void)snprintf(kept, sizeof(kept), "%s", inherited ? inherited : "");
+    struct topic_change change = { .broker = broker,
+        .name = operation->topic,
+        .partitions = statement ? partitions_of(statement) : 1, /* 0: the broker's default */
+        .entries = table ? entries : entries + 1,
+        .entry_count = (size_t)table + (*kept != '\0'),
+        .done = topic_changed,
+        .context = operation };
     operation->next = next;
     if (topic_change_create(&change))
         operation_fail(operation, change.code ? 400 : 503, "%s", change.text);

@@ -34,7 +34,7 @@ struct operation {
     char *script;
     struct sql_script *written; /* see operation_register */
     void *owner;                /* of an operation that is a step of another one: rename.c */
-    char message[256];          /* the response at the end */
+    char message[400];          /* the response at the end */
     bool says_declaration;      /* respond with the declaration instead */
 };
 

@@ -1,5 +1,6 @@
 /* task.c - see task.h. */
 #include "processors/sql/live/task.h"
+#include "processors/sql/live/module.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -11,9 +12,20 @@
 
 /* ---- instances ------------------------------------------------------------------------------- */
 
+/* Warn of `retention` in a file of queries. The broker applies it when it executes a statement, but
+ * a processor can't declare it for its output. */
+static void warn_of_retention(mr_task *t, const struct sql_statement *statement)
+{
+    if (sql_property(statement, "retention").data && !t->h->conf_str(t, SQL_MODULE_KEY).n)
+        t->h->log(t, MR_LOG_WARNING,
+            "the property retention has no effect in a processor's file; run the statement with "
+            "`millrace sql`, or set retention.ms and cleanup.policy of the topic");
+}
+
 int live_create(mr_task *t)
 {
     const struct live_query *query = t->self;
+    warn_of_retention(t, query->plan.statement);
     const struct live_plan *plan = &query->plan;
     struct live_task *task = mem_zalloc(1, sizeof(*task));
     task->query = query;

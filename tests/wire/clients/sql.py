@@ -111,6 +111,43 @@ def test_properties_of_a_stream_become_those_of_its_topic() -> None:
     sql(broker, "DROP STREAM kept DELETE TOPIC")
 
 
+def test_properties_without_effect_are_named() -> None:
+    broker = harness.shared_broker()
+    topic = with_posts(broker)
+    create = f'CREATE OR REPLACE STREAM late (id BIGINT) WITH (topic = \'{topic}\', '
+    said = sql(broker, create + "retention = '1 hour', partitions = 7)")
+    assert b"partitions and retention have no effect" in said.stdout + said.stderr, said
+    said = sql(broker, create + "retention = '7 days', partitions = 1)")
+    assert b"no effect" not in said.stdout + said.stderr, said
+    sql(broker, "DROP STREAM late")
+    assert "retention has no effect" not in broker.log_text()
+    script = broker.directory / "short.sql"
+    script.write_text(f"CREATE STREAM source (id BIGINT) WITH (topic = '{topic}');"
+                      "CREATE STREAM short WITH (retention = '1 hour') AS SELECT id FROM source;")
+    harness.millrace("process", "load", script, broker=broker)
+    harness.wait_until(lambda: "the property retention has no effect" in broker.log_text(), what="the warning")
+    harness.millrace("process", "unload", "short", "--forget", broker=broker)
+
+
+def test_a_table_of_windows_loses_old_windows() -> None:
+    with harness.Broker(settings={"clock": "manual"}) as broker:
+        def count(table: str) -> int:
+            return int(sql(broker, "--csv", f"SELECT COUNT(*) FROM {table}").stdout.split()[-1])
+
+        query = ("AS SELECT window_start, COUNT(*) AS n FROM TABLE(TUMBLE(TABLE readings, DESCRIPTOR(_ts),"
+                 " INTERVAL '1' MINUTE)) GROUP BY window_start, window_end")
+        sql(broker, "CREATE STREAM readings (v DOUBLE) WITH (retention = '1 hour');"
+            f"CREATE TABLE recent WITH (retention = '1 hour') {query}; CREATE TABLE ever {query}")
+        for _ in range(18):
+            sql(broker, "INSERT INTO readings VALUES (1)")
+            harness.run(["curl", "-sf", "--unix-socket", broker.socket, "http://localhost/v1/time", "-d",
+                         json.dumps({"pass_ms": 600_000})])
+        assert 5 <= count("recent") <= 8 and 5 <= count("readings") <= 8, (count("recent"), count("readings"))
+        assert count("ever") == 18
+        assert "recent-0: retention deletes offsets 0 to " in broker.log_text()
+        assert "no effect" not in broker.log_text()
+
+
 def test_a_range_of_offsets_can_end_inside_of_a_batch() -> None:
     broker = harness.shared_broker()
     topic = with_posts(broker)
