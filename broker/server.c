@@ -79,10 +79,14 @@ static int64_t manual_monotonic(struct clock *clock)
     return atomic_load_explicit(&((struct manual_clock *)clock)->now_ns, memory_order_relaxed);
 }
 
+static int64_t manual_boot(struct clock *clock)
+{
+    return ((struct manual_clock *)clock)->wall_start_ms;
+}
+
 static int64_t manual_wall(struct clock *clock)
 {
-    return ((struct manual_clock *)clock)->wall_start_ms +
-           manual_monotonic(clock) / CLOCK_NS_PER_MS;
+    return manual_boot(clock) + manual_monotonic(clock) / CLOCK_NS_PER_MS;
 }
 
 static void open_clock(struct server *server)
@@ -93,7 +97,7 @@ static void open_clock(struct server *server)
     if (!server->manual)
         return;
     server->clock.wall_start_ms = start_ms >= 0 ? start_ms : clock_wall_ms(&server->clock.clock);
-    server->clock.clock = (struct clock){ manual_monotonic, manual_wall };
+    server->clock.clock = (struct clock){ manual_monotonic, manual_wall, manual_boot };
 }
 
 static void run_timers(void *context)

@@ -5,6 +5,8 @@
 #include "protocol/numbers.h"
 #include "storage/platform/clock.h"
 
+enum { WALL_CHECK_MS = 60 * 1000 };
+
 void activity_init(struct activity *activity, struct task *task)
 {
     *activity = (struct activity){ .task = task, .quiet_since_ns = -1 };
@@ -22,6 +24,13 @@ void activity_done(struct activity *activity)
 static int64_t idle_ns(const struct activity *activity)
 {
     return activity->task->settings->idle_ms * CLOCK_NS_PER_MS;
+}
+
+/* Return when to look again whether the wall clock has advanced by wait_ms. It may be set forward
+ * in the meantime. */
+static int64_t wall_wait_until(int64_t now_ns, int64_t wait_ms)
+{
+    return clock_after_ms(now_ns, int64_min(wait_ms, WALL_CHECK_MS));
 }
 
 /* ---- silence --------------------------------------------------------------------------------- */
@@ -74,7 +83,8 @@ static int64_t idle_watermark(
     else
         to = wall_ms;
     if (task->next_due > to)
-        *ret_due_ns = clock_after_ms(now, task->next_due - to);
+        *ret_due_ns = advance == IDLE_ELAPSED ? clock_after_ms(now, task->next_due - to)
+                                              : wall_wait_until(now, task->next_due - to);
     return to;
 }
 
@@ -191,7 +201,7 @@ struct activity_change activity_wall_timer(const struct task *task, int64_t now_
     int64_t due = task->next_wall_ms;
     bool waits = due != INT64_MAX && due > wall_ms;
     return (struct activity_change){ due <= wall_ms,
-        waits ? clock_after_ms(now_ns, due - wall_ms) : INT64_MAX };
+        waits ? wall_wait_until(now_ns, due - wall_ms) : INT64_MAX };
 }
 
 /* ---- statements ------------------------------------------------------------------------------ */

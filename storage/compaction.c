@@ -27,7 +27,9 @@
 
 #include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/numbers.h"
 #include "storage/compaction/cleaner.h"
+#include "storage/rolling.h"
 #include "storage/storage_internal.h"
 #include "storage/wal/durability_rules.h"
 
@@ -55,11 +57,6 @@ struct range {
     bool overdue;          /* the log has dirty records older than max.compaction.lag.ms */
 };
 
-static int64_t segment_largest_timestamp(const struct segment_metadata *meta)
-{
-    return meta->max_timestamp >= 0 ? meta->max_timestamp : meta->append_ms;
-}
-
 /* Return whether the segment may be replaced: its file is complete and finalized, and a checkpoint
  * lists it as sealed. */
 static bool segment_is_replaceable(const struct storage *storage, const struct segment *segment)
@@ -70,17 +67,17 @@ static bool segment_is_replaceable(const struct storage *storage, const struct s
 }
 
 static bool segment_is_within_lag(
-    const struct log *log, const struct segment *segment, int64_t now_ms)
+    const struct log *log, const struct segment *segment, const struct clock_steps *steps)
 {
     int64_t lag_ms = log->topic->config.min_compaction_lag_ms;
-    return lag_ms > 0 && segment_largest_timestamp(&segment->meta) > now_ms - lag_ms;
+    return lag_ms > 0 && aging_segment_age(steps, &segment->meta).ms < lag_ms;
 }
 
-static struct range compaction_range_of(const struct log *log, int64_t now_ms)
+static struct range compaction_range_of(const struct log *log, const struct clock_steps *steps)
 {
     const struct log_body *body = log->body;
     const struct storage *storage = body->storage;
-    int64_t old_ms = now_ms - log->topic->config.max_compaction_lag_ms;
+    int64_t old_ms = int64_max(steps->now_ms, 0) - log->topic->config.max_compaction_lag_ms;
     int64_t from = body->first_dirty > log->start_offset ? body->first_dirty : log->start_offset;
     struct range range = { .from = from, .to = from };
     for (size_t i = 0; i + 1 < body->segment_count; i++) {
@@ -88,7 +85,7 @@ static struct range compaction_range_of(const struct log *log, int64_t now_ms)
         bool dirty = segment->meta.end_offset > from;
         if ((DURABILITY_RULE(CLEAN_STABLE) && segment->meta.end_offset > log->last_stable_offset) ||
             !segment_is_replaceable(storage, segment) ||
-            (dirty && segment_is_within_lag(log, segment, now_ms)))
+            (dirty && segment_is_within_lag(log, segment, steps)))
             break;
         range.segments = i + 1;
         if (!dirty) {
@@ -149,10 +146,10 @@ static double dirty_ratio(const struct range *range)
     return range->dirty ? (double)range->dirty / (double)(range->clean + range->dirty) : 0;
 }
 
-static struct log *compaction_find_dirtiest(const struct storage *storage, struct range *ret)
+static struct log *compaction_find_dirtiest(struct storage *storage, struct range *ret)
 {
     struct log *found = NULL;
-    int64_t now_ms = clock_wall_ms(storage->platform->clock);
+    const struct clock_steps *steps = aging_update(storage);
     uint32_t id = 0;
     for (struct tree_node *node; (node = tree_after(&storage->logs, &id));) {
         struct log_body *body = container_of(node, struct log_body, by_id);
@@ -163,7 +160,7 @@ static struct log *compaction_find_dirtiest(const struct storage *storage, struc
             log_set_uncleanable(body->log, "it is damaged");
             continue;
         }
-        struct range range = compaction_range_of(body->log, now_ms);
+        struct range range = compaction_range_of(body->log, steps);
         double ratio = dirty_ratio(&range);
         if (range.dirty == 0 ||
             (!range.overdue && ratio <= body->log->topic->config.min_cleanable_dirty_ratio))
@@ -267,7 +264,7 @@ static int round_start(struct storage *storage, struct log *log, const struct ra
     storage->compaction.round = round;
     cleaner->disk = storage->platform->disk;
     cleaner->batch_max = round_batch_max(storage, log);
-    filter->now_ms = clock_wall_ms(storage->platform->clock);
+    filter->clock = *aging_update(storage);
     filter->delete_retention_ms = log->topic->config.delete_retention_ms;
     filter->dirty_from = filter->mapped_end = range->from;
     filter->cleanable_end = range->to;
@@ -377,11 +374,10 @@ static size_t group_end(const struct compaction_round *round, size_t from)
     const struct cleaner *cleaner = &round->cleaner;
     const struct cleaner_source *first = &cleaner->sources[from];
     uint64_t size = first->meta.size;
-    uint64_t max = log_segment_size_max(round->log);
     size_t end = from + 1;
     for (; end < cleaner->source_count; end++) {
         const struct segment_metadata *meta = &cleaner->sources[end].meta;
-        if (size + meta->size > max || meta->end_offset - 1 - first->meta.base_offset > INT32_MAX ||
+        if (!rolling_may_merge(round->log, &first->meta, meta, size + meta->size) ||
             meta->base_offset >= cleaner->filter.mapped_end)
             break;
         size += meta->size;
@@ -455,7 +451,7 @@ static void round_restart(struct compaction_round *round)
 {
     struct storage *storage = round->storage;
     struct log *log = round->log;
-    struct range range = compaction_range_of(log, clock_wall_ms(storage->platform->clock));
+    struct range range = compaction_range_of(log, aging_update(storage));
     storage->stats.compaction_full_maps++;
     round_complete(round);
     if (range.dirty && log_is_cleanable(log) && round_start(storage, log, &range) == 0)

@@ -21,6 +21,7 @@
 #include "protocol/base/mem.h"
 #include "protocol/record.h"
 #include "storage/completion.h"
+#include "storage/rolling.h"
 #include "storage/storage_internal.h"
 
 /* ---- creation and destruction ---------------------------------------------------------------- */
@@ -247,53 +248,6 @@ int log_add_segment(struct log *log, const struct segment_metadata *meta)
     return 0;
 }
 
-/* Return a pseudo-random number below `below`. It depends only on the segment, so a replay gets the
- * same number. */
-static int64_t segment_jitter(const struct log *log, const struct segment *segment, int64_t below)
-{
-    uint64_t x = ((uint64_t)log->body->id << 40) ^ (uint64_t)segment->meta.base_offset;
-    x = (x ^ (x >> 31)) * UINT64_C(0x9e3779b97f4a7c15);
-    x ^= x >> 29;
-    return (int64_t)(x % (uint64_t)below);
-}
-
-static int64_t segment_age_max(const struct log *log, const struct segment *segment)
-{
-    const struct topic_config *config = &log->topic->config;
-    int64_t max = config->segment_ms;
-    if ((config->cleanup_policy & CLEANUP_COMPACT) && config->max_compaction_lag_ms < max)
-        max = config->max_compaction_lag_ms;
-    int64_t spread = config->segment_jitter_ms < max ? config->segment_jitter_ms : max;
-    return spread > 0 ? max - segment_jitter(log, segment, spread) : max;
-}
-
-uint64_t log_segment_size_max(const struct log *log)
-{
-    uint64_t wanted = (uint64_t)log->topic->config.segment_bytes;
-    uint64_t limit = log->body->storage->config.file_size_max;
-    return limit && limit < wanted ? limit : wanted;
-}
-
-static bool segment_is_full(
-    const struct log *log, const struct segment *segment, const struct batch_view *batch)
-{
-    const struct topic_config *config = &log->topic->config;
-    const struct segment_metadata *meta = &segment->meta;
-    if (segment->sealed || (meta->flags & SEGMENT_LARGE_BATCH))
-        return true;
-    if (meta->size + batch->size > log_segment_size_max(log))
-        return true;
-    if (batch_last_offset(batch) - meta->base_offset > INT32_MAX)
-        return true;
-    /* Like Kafka, start a new segment when the offset index is full (segment.index.bytes). Kafka's
-     * index has 8 bytes for each entry. */
-    if (config->index_interval_bytes > 0 && meta->size / (uint64_t)config->index_interval_bytes >=
-                                                (uint64_t)config->segment_index_bytes / 8 + 1)
-        return true;
-    return meta->first_timestamp >= 0 && batch->max_timestamp > meta->first_timestamp &&
-           batch->max_timestamp - meta->first_timestamp > segment_age_max(log, segment);
-}
-
 static struct segment *log_roll_segment(struct log *log, int64_t base_offset)
 {
     struct storage *storage = log->body->storage;
@@ -365,8 +319,9 @@ static void segment_add_batch(struct segment *segment, const struct batch_view *
         .max_timestamp = segment->meta.max_timestamp,
     };
     file_cache_index_batch(&storage->file_cache, segment, &entry);
+    segment->meta.append_ms =
+        aging_append_ms(&segment->meta, batch->max_timestamp, now_ms, storage->recovering);
     segment_metadata_add_batch(&segment->meta, batch);
-    segment->meta.append_ms = now_ms;
     log->end_offset = segment->meta.end_offset;
     log->size_bytes += batch->size;
     epochs_add(&log->body->epochs, batch->leader_epoch, batch->base_offset);
@@ -377,7 +332,7 @@ static void segment_add_batch(struct segment *segment, const struct batch_view *
 struct segment *log_add_batch(struct log *log, const struct batch_view *batch, uint64_t lsn)
 {
     struct segment *segment = log_active_segment(log);
-    if (!segment || segment_is_full(log, segment, batch))
+    if (!segment || rolling_is_due(log, segment, batch))
         segment = log_roll_segment(log, batch->base_offset);
     segment_add_batch(segment, batch, lsn);
     return segment;

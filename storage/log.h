@@ -157,9 +157,6 @@ struct segment *log_segment(const struct log *log, int64_t offset);
 struct segment *log_unwritten_segment(const struct log *log);
 /* Return the last segment, to which new batches are appended, or NULL if there is none. */
 struct segment *log_active_segment(const struct log *log);
-/* Return the maximum size of a segment: segment.bytes, or the system's file size limit if that is
- * less. */
-uint64_t log_segment_size_max(const struct log *log);
 /* Add a segment from a checkpoint. -EUCLEAN: its metadata is invalid, or it does not follow the
  * log's last segment. */
 int log_add_segment(struct log *log, const struct segment_metadata *meta) MUST_CHECK;

@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "protocol/base/mem.h"
+#include "storage/platform/clock_steps.h"
 #include "storage/storage.h"
 #include "storage/transactions.h"
 
@@ -43,11 +44,11 @@ static struct producer *producer_table_oldest(const struct producer_table *table
     return node ? list_entry(node, struct producer, used_link) : NULL;
 }
 
-void producer_table_expire(struct producer_table *table, int64_t now_ms)
+void producer_table_expire(struct producer_table *table, const struct clock_steps *steps)
 {
     struct producer *producer;
-    while (
-        (producer = producer_table_oldest(table)) && producer->used_ms < now_ms - table->expire_ms)
+    while ((producer = producer_table_oldest(table)) &&
+           clock_steps_age_ms(steps, producer->used_ms) > table->expire_ms)
         producer_destroy(producer);
 }
 

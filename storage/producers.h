@@ -21,6 +21,7 @@
 #include "storage/segment/cursor.h"
 #include "storage/storage.h"
 
+struct clock_steps;
 struct open_transaction;
 
 /* Number of batches that a log remembers of each producer. As in Kafka, five are enough, because an
@@ -65,8 +66,8 @@ struct producers {
 };
 
 void producer_table_init(struct producer_table *table, size_t max, int64_t expire_ms);
-/* Remove producers that were last used before now_ms - expire_ms. */
-void producer_table_expire(struct producer_table *table, int64_t now_ms);
+/* Remove producers that were not used for more than expire_ms. */
+void producer_table_expire(struct producer_table *table, const struct clock_steps *steps);
 
 struct producers *producers_create(struct producer_table *table);
 /* Free the producers of a log. Accepts NULL. */

@@ -4,46 +4,70 @@
  * blocks the event loop for long nor fills the ring buffer of the write-ahead log.
  *
  * As in Kafka, the active segment is deleted too if all its records are too old, and only records
- * below the high watermark are deleted. The age of a segment is the age of its largest timestamp.
- * If this timestamp is more than an hour after the last append, the time of the append is used
- * instead. Otherwise a producer with a wrong clock could prevent the deletion forever.
+ * below the high watermark are deleted. aging.h defines the age of a segment.
  */
 #include "storage/retention.h"
 
 #include <errno.h>
+#include <inttypes.h>
 
 #include "storage/storage_internal.h"
 
-static const int64_t future_max_ms = INT64_C(3600) * 1000;
+/* The records that retention deletes from a log: offsets [from, to). */
+struct deletion {
+    struct log *log;
+    int64_t from, to;
+    uint64_t bytes;
+    bool by_age, by_size;
+};
 
-static int64_t segment_time_ms(const struct segment_metadata *meta)
-{
-    bool usable =
-        meta->max_timestamp >= 0 && meta->max_timestamp <= meta->append_ms + future_max_ms;
-    return usable ? meta->max_timestamp : meta->append_ms;
-}
-
-/* Return the new log start offset, or log->start_offset if there is nothing to delete. */
-static int64_t retention_new_start(const struct log *log, int64_t now_ms)
+static struct deletion retention_find(struct log *log, const struct clock_steps *steps)
 {
     const struct topic_config *config = &log->topic->config;
     const struct log_body *body = log->body;
-    int64_t from = log->start_offset;
-    uint64_t size = log->size_bytes;
+    struct deletion deletion = { .log = log, .from = log->start_offset, .to = log->start_offset };
+    int64_t keep_ms = config->retention_ms < 0 ? INT64_MAX : config->retention_ms;
+    uint64_t bytes = 0;
+    bool in_doubt = false; /* segments of unknown age lie before this one */
     if (!(config->cleanup_policy & CLEANUP_DELETE))
-        return from;
+        return deletion;
     for (size_t i = 0; i < body->segment_count; i++) {
         const struct segment_metadata *meta = &body->segments[i]->meta;
+        struct segment_age age = aging_segment_age(steps, meta);
+        bytes += meta->size;
+        /* Segments in doubt were appended before this one, whatever its timestamps say. */
         bool old =
-            config->retention_ms >= 0 && now_ms - segment_time_ms(meta) > config->retention_ms;
-        bool much =
-            config->retention_bytes >= 0 && size - meta->size >= (uint64_t)config->retention_bytes;
-        if ((!old && !much) || meta->end_offset > log->high_watermark)
+            age.ms > keep_ms && (!in_doubt || clock_steps_age_ms(steps, meta->append_ms) > keep_ms);
+        bool much = config->retention_bytes >= 0 &&
+                    log->size_bytes - bytes >= (uint64_t)config->retention_bytes;
+        if (meta->end_offset > log->high_watermark || (!old && !much && !age.unknown))
             break;
-        size -= meta->size;
-        from = meta->end_offset;
+        in_doubt = !old && !much;
+        if (in_doubt)
+            continue;
+        deletion.to = meta->end_offset;
+        deletion.bytes = bytes;
+        deletion.by_age |= old;
+        deletion.by_size |= !old;
     }
-    return from;
+    return deletion;
+}
+
+static void retention_report(struct storage *storage, const struct deletion *deletion)
+{
+    const struct log *log = deletion->log;
+    struct out why = { 0 };
+    if (deletion->by_age)
+        out_printf(&why, "older than retention.ms=%" PRId64, log->topic->config.retention_ms);
+    if (deletion->by_size)
+        out_printf(&why, "%sbeyond retention.bytes=%" PRId64, why.len ? " or " : "",
+            log->topic->config.retention_bytes);
+    platform_log(storage->platform, LOG_INFO,
+        "%s-%" PRId32 ": retention deletes offsets %" PRId64 " to %" PRId64 " (%" PRIu64
+        " bytes): %.*s",
+        log->topic->name, log->partition, deletion->from, deletion->to - 1, deletion->bytes,
+        (int)why.len, (const char *)why.data);
+    out_done(&why);
 }
 
 static void retention_write_done(struct write_batch *writes)
@@ -66,24 +90,31 @@ void retention_step(struct storage *storage)
     if (!retention->running || retention->committed || storage->failed ||
         storage_is_closing(storage))
         return;
-    int64_t now_ms = clock_wall_ms(storage->platform->clock);
+    const struct clock_steps *steps = aging_update(storage);
+    struct deletion deletions[RETENTION_PUTS_MAX];
+    size_t count = 0;
     uint32_t began = retention->after;
     write_batch_init(&retention->writes, retention_write_done);
     struct log *log = NULL;
-    while (
-        retention->writes.put_count < RETENTION_PUTS_MAX && (log = retention_next_log(storage))) {
-        int64_t from = retention_new_start(log, now_ms);
+    while (count < RETENTION_PUTS_MAX && (log = retention_next_log(storage))) {
+        struct deletion deletion = retention_find(log, steps);
         retention->after = log->body->id;
-        if (from > log->start_offset && write_batch_raise_start(&retention->writes, log, from) < 0)
+        if (deletion.to <= deletion.from)
+            continue;
+        if (write_batch_raise_start(&retention->writes, log, deletion.to) == 0)
+            deletions[count++] = deletion;
+        else
             platform_log(storage->platform, LOG_ERROR,
                 "retention: %s-%d: offset %lld is out of range", log->topic->name, log->partition,
-                (long long)from);
+                (long long)deletion.to);
     }
     retention->running = log != NULL;
-    if (retention->writes.put_count == 0)
+    if (count == 0)
         return;
     int status = log_commit(storage, &retention->writes);
     retention->committed = status == 0;
+    for (size_t i = 0; status == 0 && i < count; i++)
+        retention_report(storage, &deletions[i]);
     if (status < 0) { /* the next storage_end_iteration tries again */
         write_batch_done(&retention->writes);
         retention->after = began;
@@ -116,7 +147,7 @@ static void retention_timer_fired(struct timer *timer)
 static void retention_producer_timer_fired(struct timer *timer)
 {
     struct storage *storage = container_of(timer, struct storage, retention.producer_timer);
-    producer_table_expire(&storage->producers, clock_wall_ms(storage->platform->clock));
+    producer_table_expire(&storage->producers, aging_update(storage));
     retention_set_timer(storage, timer, storage->config.producer_check_ms);
 }
 

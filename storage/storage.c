@@ -210,6 +210,7 @@ static struct storage *storage_create(const struct storage_config *config,
     for (size_t len = strlen(storage->dir); len > 1 && storage->dir[len - 1] == '/'; len--)
         storage->dir[len - 1] = '\0';
     storage->config.dir = storage->dir;
+    clock_steps_init(&storage->clock_steps, platform->clock);
     storage->next_log = 1;
     storage->logs.compare = compare_log_id;
     store_init(&storage->store);
@@ -282,6 +283,7 @@ void storage_end_iteration(struct storage *storage)
      * storage_close may still run. */
     if (storage->close_state == CLOSE_FINISHED)
         return;
+    (void)aging_update(storage);
     backup_step(storage);
     if (storage->failed) {
         storage_close_step(storage);

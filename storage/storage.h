@@ -132,6 +132,9 @@ const char *storage_cluster_id(const struct storage *storage);
 uint32_t storage_epoch(const struct storage *storage);
 /* Return whether the process before this one ended without storage_close. */
 bool storage_was_unclean(const struct storage *storage);
+/* Return how many ms have certainly passed since the wall clock showed a stored time, also if the
+ * clock was or is wrong (platform/clock_steps.h). Whatever expires must ask this function. */
+int64_t storage_age_ms(struct storage *storage, int64_t time_ms);
 
 /* ---- topics and logs ------------------------------------------------------------------------- */
 

@@ -5,6 +5,7 @@
 #ifndef STORAGE_STORAGE_INTERNAL_H
 #define STORAGE_STORAGE_INTERNAL_H
 
+#include "storage/aging.h"
 #include "storage/backup.h"
 #include "storage/checkpoint.h"
 #include "storage/compaction.h"
@@ -49,6 +50,7 @@ struct storage {
     struct disk_file *lock;
     struct wal *wal;
     struct storage_stats stats;
+    struct clock_steps clock_steps; /* see aging_update */
 
     struct store store;
     struct topics topics;

@@ -16,6 +16,7 @@
 #include "broker/request/broker.h"
 #include "broker/request/commit.h"
 #include "protocol/base/mem.h"
+#include "storage/platform/clock_steps.h"
 
 enum {
     REMOVALS_MAX = 1000, /* tokens that one write batch removes */
@@ -112,9 +113,11 @@ bool delegation_tokens_find_valid(
     const struct delegation_tokens *tokens, const char *id, struct delegation_token *ret)
 {
     uint64_t lsn;
+    int64_t now_ms = clock_wall_ms(tokens->broker->platform->clock);
+    /* Of a token from the future, nobody knows whether it has expired. */
     return delegation_tokens_find(tokens, bytes_text(id), ret, &lsn) &&
-           !delegation_token_has_expired(ret, clock_wall_ms(tokens->broker->platform->clock)) &&
-           bytes_equal_text(ret->owner.type, "User");
+           ret->issued_ms <= now_ms + CLOCK_FUTURE_MAX_MS &&
+           !delegation_token_has_expired(ret, now_ms) && bytes_equal_text(ret->owner.type, "User");
 }
 
 bool delegation_tokens_credential(const struct delegation_token *token,
@@ -131,6 +134,7 @@ bool delegation_tokens_credential(const struct delegation_token *token,
 
 struct removal {
     struct write_batch *writes;
+    struct storage *storage;
     int64_t now_ms;
 };
 
@@ -138,8 +142,10 @@ static bool remove_expired(void *context, struct bytes key, struct bytes value, 
 {
     struct removal *removal = context;
     struct delegation_token token;
+    /* A token that has expired only by a step of the clock stays: the step may be undone. */
     if (delegation_token_decode(value, &token) &&
-        delegation_token_has_expired(&token, removal->now_ms))
+        delegation_token_has_expired(&token, removal->now_ms) &&
+        storage_age_ms(removal->storage, token.issued_ms) >= token.expires_ms - token.issued_ms)
         write_batch_put(removal->writes, STORE_DELEGATION_TOKEN, key, bytes_of(NULL, 0));
     return removal->writes->put_count < REMOVALS_MAX;
 }
@@ -149,7 +155,8 @@ static void check_expiry(struct timer *timer)
     struct delegation_tokens *tokens = container_of(timer, struct delegation_tokens, timer);
     struct broker *broker = tokens->broker;
     struct commit *commit = commit_create_background(broker);
-    struct removal removal = { &commit->writes, clock_wall_ms(broker->platform->clock) };
+    struct removal removal = { &commit->writes, broker->storage,
+        clock_wall_ms(broker->platform->clock) };
     int64_t pause_ms = broker->config->token_check_ms;
     store_each(broker->storage, STORE_DELEGATION_TOKEN, bytes_of("", 0), remove_expired, &removal);
     bool more = commit->writes.put_count == REMOVALS_MAX;

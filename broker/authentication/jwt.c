@@ -274,6 +274,9 @@ static const char *jwt_check_times(const struct json_value *claims,
     *ret_expires = expires * MS_PER_S;
     if (now - skew >= expires || issued > expires || begins > expires)
         return "the token has expired";
+    /* A day allows for a provider with a wrong time zone. */
+    if (issued > now + skew + 24 * 3600)
+        return "the token was issued in the future (iat); is the broker's clock behind?";
     return now + skew < begins ? "the token is not valid yet (nbf)" : NULL;
 }
 

@@ -18,8 +18,7 @@
  * Failures
  *  - The write-ahead log is full: the same group is examined again a little later.
  *  - The write batch fails for another reason: the error is logged, and the next pass tries again.
- *  - The wall clock is set back: offsets that were committed before are kept longer by the same
- *    time.
+ *  - The wall clock is wrong: no offset expires early (storage_age_ms).
  *
  * No other event is handled between the examination of a group and the commit of the write batch
  * with its deletions. So keys may point into the store, and no member can join a group that is
@@ -39,6 +38,7 @@
 #include "broker/transactions/transaction_coordinator.h"
 #include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/numbers.h"
 
 /* A committed offset that is too old, or whose topic was deleted. `stays` is set if the offset is
  * still in use and must be kept. */
@@ -74,7 +74,6 @@ struct expiry_scan {
     struct offset_expiry *expiry;
     struct group *group;
     enum group_retention retention;
-    int64_t now_ms;
     size_t count, topic_count; /* elements used in expiry->candidates and expiry->topics */
     size_t write_batch_bytes;
     struct bytes last; /* last examined key */
@@ -164,18 +163,20 @@ void offset_expiry_release(struct offset_expiry *expiry, struct offset_hold *hol
 
 static bool expiry_is_due(const struct expiry_scan *scan, const struct committed_offset *offset)
 {
-    const struct broker_config *config = scan->expiry->broker->config;
-    int64_t since_ms = offset->commit_ms;
+    const struct broker *broker = scan->expiry->broker;
+    int64_t own_ms;
     if (scan->retention == GROUP_KEEPS_OFFSETS || MUTANT(EXPIRY_TAKES_NOTHING))
         return false;
+    int64_t age_ms = storage_age_ms(broker->storage, offset->commit_ms);
     if (offset->expire_ms && !MUTANT(OWN_EXPIRY_TIME_IGNORED))
-        return scan->now_ms >= offset->expire_ms;
+        return __builtin_sub_overflow(offset->expire_ms, offset->commit_ms, &own_ms)
+                   ? offset->expire_ms < 0
+                   : age_ms >= own_ms;
     if (!MUTANT(EXPIRY_COUNTS_FROM_COMMIT) && scan->retention == GROUP_OFFSETS_BY_STATE &&
-        scan->group->state_since_ms > since_ms)
-        since_ms = scan->group->state_since_ms;
-    return scan->now_ms > since_ms && (uint64_t)scan->now_ms - (uint64_t)since_ms >=
-                                          (uint64_t)config->offsets_retention_minutes *
-                                              (MUTANT(EXPIRY_TOO_EARLY) ? 30000 : 60000);
+        scan->group->state_since_ms > 0)
+        age_ms = int64_min(age_ms, storage_age_ms(broker->storage, scan->group->state_since_ms));
+    return age_ms >= (int64_t)broker->config->offsets_retention_minutes *
+                         (MUTANT(EXPIRY_TOO_EARLY) ? 30000 : 60000);
 }
 
 static bool expiry_examine_offset(void *context, struct bytes key, struct bytes value, uint64_t lsn)
@@ -368,7 +369,6 @@ static int expiry_visit_group(struct offset_expiry *expiry, struct group *group)
     struct expiry_scan scan = { .expiry = expiry, .group = group };
     struct out prefix = { 0 }, reached = { 0 };
     bool deleted;
-    scan.now_ms = clock_wall_ms(broker->platform->clock);
     scan.retention = group->operations->retention(group);
     group_partition_key(&prefix, bytes_text(group->id), NULL, 0);
     struct bytes all = bytes_of(prefix.data, prefix.len);

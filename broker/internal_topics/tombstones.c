@@ -95,18 +95,19 @@ static bool tombstones_exceed_memory(const struct tombstones *tombstones, size_t
 struct removal {
     struct tombstones *tombstones;
     struct write_batch *writes;
-    int64_t oldest_ms; /* tombstones of deletions before this wall time are removed */
     size_t visits, bytes;
 };
 
 static bool removal_visit(void *context, struct bytes key, struct bytes value, uint64_t lsn)
 {
     struct removal *removal = context;
+    const struct broker *broker = removal->tombstones->broker;
     const struct tombstones_topics *topics = &removal->tombstones->topics;
     uint8_t topic;
     int32_t partition;
     if (removal->visits++ >= TOMBSTONES_VISITS_MAX ||
-        (tombstone_time_ms(value) >= removal->oldest_ms &&
+        (storage_age_ms(broker->storage, tombstone_time_ms(value)) <=
+                broker->config->topic_defaults.delete_retention_ms &&
             !tombstones_exceed_memory(removal->tombstones, removal->bytes)))
         return false;
     if (tombstone_key_parse(key, &topic, &partition) &&
@@ -131,8 +132,6 @@ static void tombstones_timer_fired(struct timer *timer)
     struct broker *broker = tombstones->broker;
     struct commit *commit = commit_create_background(broker);
     struct removal removal = { .tombstones = tombstones, .writes = &commit->writes };
-    removal.oldest_ms =
-        clock_wall_ms(broker->platform->clock) - broker->config->topic_defaults.delete_retention_ms;
     store_each(
         broker->storage, STORE_INTERNAL_TOPIC, tombstone_key_prefix(), removal_visit, &removal);
     bool any = removal.writes->put_count > 0;

@@ -162,6 +162,11 @@ int certificate_days_left(const X509 *certificate)
     return seconds < 0 ? days - 1 : days;
 }
 
+bool certificate_has_begun(const X509 *certificate)
+{
+    return X509_cmp_current_time(X509_get0_notBefore(certificate)) < 0;
+}
+
 const char *certificate_missing_name(X509 *certificate, const struct host_names *names)
 {
     for (size_t i = 0; i < names->count; i++) {

@@ -29,6 +29,8 @@ void certificate_put_pem(X509 *certificate, struct out *to);
 bool certificate_is_issued_by(X509 *certificate, X509 *authority);
 /* Return in how many days the certificate expires; below 0: it has expired. */
 int certificate_days_left(const X509 *certificate);
+/* Return whether the clock has reached the time from which the certificate is valid. */
+bool certificate_has_begun(const X509 *certificate);
 /* Return the first of the names that the certificate does not contain, or NULL. */
 const char *certificate_missing_name(X509 *certificate, const struct host_names *names);
 

@@ -16,6 +16,7 @@
 #include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/terminal.h"
+#include "storage/platform/clock.h"
 
 enum {
     PASSWORD_BYTES = 16, /* two characters each */
@@ -251,6 +252,8 @@ static void find_fault(
             out_text(fault, "it has expired");
         else if (days < RENEWAL_DAYS)
             out_printf(fault, "it expires in %d days", days);
+        else if (!certificate_has_begun(certificate) && certificate_has_begun(issuer))
+            out_text(fault, "it is not valid yet; the clock was ahead when it was made");
         else if (missing)
             out_printf(fault, "it is not valid for %s", missing);
     }
@@ -317,6 +320,11 @@ int secure_setup_certify(
         secure = secure || listener_is_secure(&config->listeners[i]);
     if (!secure) {
         out_text(why, "--secure needs a listener with the protocol SASL_SSL");
+        return -EINVAL;
+    }
+    struct clock clock = clock_real();
+    if (!clock_is_set(clock_wall_ms(&clock))) {
+        out_text(why, "the system's clock is not set: certificates made now would have expired");
         return -EINVAL;
     }
     int status = write_properties(setup, config, why);

@@ -640,7 +640,7 @@ static bool transaction_is_expired(
     const struct transaction_fields *now = &transaction.now;
     bool expired = transaction_decode(&transaction, value) == 0 &&
                    now->state != TRANSACTION_ONGOING &&
-                   wall_ms(coordinator) - now->update_ms >=
+                   storage_age_ms(coordinator->broker->storage, now->update_ms) >=
                        coordinator->broker->config->transactional_id_expiration_ms;
     transaction_done(&transaction);
     return expired;
@@ -697,14 +697,11 @@ static void expiry_fired(struct timer *timer)
 
 /* ---- create and destroy -------------------------------------------------------------------- */
 
-/* Returns how much of the transaction's timeout is left. If the clock was set back, returns at most
- * the whole timeout. */
+/* Returns how much of the transaction's timeout is left. */
 static int64_t timeout_left_ms(
     const struct transaction_coordinator *coordinator, const struct transaction_fields *now)
 {
-    int64_t used = wall_ms(coordinator) - now->start_ms;
-    if (used < 0)
-        used = 0;
+    int64_t used = storage_age_ms(coordinator->broker->storage, now->start_ms);
     return used < now->timeout_ms ? now->timeout_ms - used : 0;
 }
 

@@ -179,8 +179,13 @@ static bool has_horizon(const struct batch_view *batch)
 
 static bool horizon_is_over(const struct cleaner_filter *filter, const struct batch_view *batch)
 {
-    return has_horizon(batch) &&
-           (batch->base_timestamp <= filter->now_ms || !DURABILITY_RULE(CLEAN_HORIZON));
+    int64_t horizon_ms = batch->base_timestamp, set_ms;
+    if (!has_horizon(batch) || !DURABILITY_RULE(CLEAN_HORIZON))
+        return has_horizon(batch);
+    /* A clock that was behind has set the horizon too early. */
+    return horizon_ms <= filter->clock.now_ms &&
+           (__builtin_sub_overflow(horizon_ms, filter->delete_retention_ms, &set_ms) ||
+               clock_steps_age_ms(&filter->clock, set_ms) >= filter->delete_retention_ms);
 }
 
 static int filter_judge_batch(
@@ -294,8 +299,8 @@ static int copy_filtered(struct cleaner_filter *filter, const struct batch_view 
     struct batch_options options = batch_options_like(batch);
     if (horizon) {
         options.attributes |= BATCH_ATTRIBUTE_DELETE_HORIZON;
-        options.base_timestamp = filter->now_ms < INT64_MAX - filter->delete_retention_ms
-                                     ? filter->now_ms + filter->delete_retention_ms
+        options.base_timestamp = filter->clock.now_ms < INT64_MAX - filter->delete_retention_ms
+                                     ? filter->clock.now_ms + filter->delete_retention_ms
                                      : INT64_MAX;
         filter->counts.horizons++;
     }

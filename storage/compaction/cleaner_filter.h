@@ -36,6 +36,7 @@
 #include "protocol/compress.h"
 #include "protocol/record.h"
 #include "storage/compaction/offset_map.h"
+#include "storage/platform/clock_steps.h"
 
 /* Limit for the decompressed records of one batch. A larger batch fails with -E2BIG. */
 enum { CLEANER_FILTER_RECORDS_MAX = 64 << 20 };
@@ -63,7 +64,8 @@ struct cleaner_filter_counts {
 
 struct cleaner_filter {
     /* Input, set by the caller. */
-    int64_t now_ms, delete_retention_ms;
+    struct clock_steps clock;
+    int64_t delete_retention_ms;
     int64_t dirty_from; /* first offset of the dirty part */
     /* end offset of this compaction; the batch that ends at this offset is kept */
     int64_t cleanable_end;

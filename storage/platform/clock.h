@@ -2,16 +2,20 @@
  * clock.h - the interface to time: the system clocks, or simulated ones in tests.
  *
  * monotonic_ns never goes back; use it for deadlines. wall_ms is Unix time in milliseconds; it
- * jumps when the system time is set, so use it only for timestamps that users see.
+ * jumps when the system time is set, so use it only for timestamps that users see or that are
+ * stored, and find their age with clock_steps.h. boot_ms is the wall-clock time at which the
+ * machine has booted: it changes, beyond rounding, only when the system time is set.
  */
 #ifndef STORAGE_PLATFORM_CLOCK_H
 #define STORAGE_PLATFORM_CLOCK_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 struct clock {
     int64_t (*monotonic_ns)(struct clock *clock);
     int64_t (*wall_ms)(struct clock *clock);
+    int64_t (*boot_ms)(struct clock *clock);
 };
 
 /* Returns the clocks of the system. */
@@ -24,6 +28,17 @@ static inline int64_t clock_monotonic_ns(struct clock *clock)
 static inline int64_t clock_wall_ms(struct clock *clock)
 {
     return clock->wall_ms(clock);
+}
+static inline int64_t clock_boot_ms(struct clock *clock)
+{
+    return clock->boot_ms(clock);
+}
+
+/* Returns whether the time is in 2020 or later. Without a battery, a clock begins in 1970, in 2000
+ * or in another year before that. */
+static inline bool clock_is_set(int64_t wall_ms)
+{
+    return wall_ms >= INT64_C(1577836800000);
 }
 
 #define CLOCK_NS_PER_MS INT64_C(1000000)

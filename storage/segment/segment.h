@@ -61,7 +61,7 @@ struct segment_metadata {
     int64_t first_timestamp;      /* timestamp of the first batch with a timestamp; -1: none */
     int64_t max_timestamp;        /* largest timestamp of a batch; -1: no batch has one */
     int64_t max_timestamp_offset; /* base offset of the first batch with max_timestamp */
-    int64_t append_ms;            /* wall time of the last append */
+    int64_t append_ms;            /* wall time of the last append; see aging_append_ms */
     uint64_t digest;              /* see footer.h; valid with SEGMENT_HAS_DIGEST */
     uint32_t flags;               /* enum segment_flag */
     uint32_t generation;          /* part of the file name, if not 0 */

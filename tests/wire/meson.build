@@ -3,8 +3,8 @@
 wire_env = ['MILLRACE_BUILD=' + meson.project_build_root()]
 wire_programs = [millrace_exe, millrace_client_exe, hashtags]
 
-subdir('clients')
 subdir('faults')
+subdir('clients')
 
 # What Apache Kafka answered to thousands of requests, recorded by oracle/oracle.py.
 test('oracle', python, args: files('oracle/replay.py'), suite: 'wire', protocol: 'tap', env: wire_env,

@@ -384,7 +384,7 @@ void group_model_commit_sent(struct cluster *cluster, int group, int key, int64_
     if (note->sent != UINT64_MAX)
         return; /* the client repeats the request */
     note->sent = cluster->moment;
-    note->sent_ms = clock_wall_ms(cluster->server.sim.platform.clock);
+    note->sent_ms = sim_true_ms(&cluster->server.sim);
 }
 
 static void resolve(const struct cluster *cluster, struct commit_note *note)
@@ -392,7 +392,7 @@ static void resolve(const struct cluster *cluster, struct commit_note *note)
     if (note->resolved)
         return;
     note->resolved = cluster->moment;
-    note->resolved_ms = clock_wall_ms(cluster->server.sim.platform.clock);
+    note->resolved_ms = sim_true_ms(&cluster->server.sim);
 }
 
 void group_model_committed(
@@ -419,7 +419,7 @@ void group_model_commit_placed(struct cluster *cluster, int group, int key, int6
     if (note->placed)
         return;
     note->placed = cluster->moment;
-    note->placed_ms = clock_wall_ms(cluster->server.sim.platform.clock);
+    note->placed_ms = sim_true_ms(&cluster->server.sim);
 }
 
 size_t group_model_overwritten(const struct register_of *reg, size_t a, uint64_t sent)

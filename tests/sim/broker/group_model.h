@@ -252,8 +252,8 @@ void group_model_commit_keeps(
  * committed offset of the partition has expired while the transaction was open. */
 void group_model_commit_ending(struct cluster *cluster, int group, int key, int64_t offset);
 void group_model_commit_ended(struct cluster *cluster, int group, int key, int64_t offset);
-/* Set the wall clock forward. */
-void group_model_jump(struct cluster *cluster, int64_t by_ms);
+/* Let time pass on the wall clock alone. */
+void group_model_suspend(struct cluster *cluster, int64_t by_ms);
 /* Note that a member is certainly in the group. */
 void group_model_seen(struct cluster *cluster, int group);
 bool group_model_is_occupied(const struct cluster *cluster, int group);

@@ -11,7 +11,7 @@
  * checks this when the transaction was committed, because only then it is certain that the
  * transaction had the offset.
  *
- * All times are wall times in milliseconds. The simulation only sets the wall clock forward.
+ * All times are those of a right wall clock, in milliseconds; the broker's clock may be wrong.
  */
 #include <inttypes.h>
 
@@ -24,7 +24,7 @@ enum { LOOK_MS = 1000 };
 
 static int64_t now_ms(const struct cluster *cluster)
 {
-    return clock_wall_ms(cluster->server.sim.platform.clock);
+    return sim_true_ms(&cluster->server.sim);
 }
 
 static int64_t later_of(int64_t a, int64_t b)
@@ -76,7 +76,7 @@ void group_model_seen(struct cluster *cluster, int group)
     g->seen_ms = now_ms(cluster);
 }
 
-void group_model_jump(struct cluster *cluster, int64_t by_ms)
+void group_model_suspend(struct cluster *cluster, int64_t by_ms)
 {
     bool occupied[GROUP_MODEL_GROUPS];
     for (int g = 0; g < GROUP_MODEL_GROUPS; g++) {
@@ -84,8 +84,8 @@ void group_model_jump(struct cluster *cluster, int64_t by_ms)
         if (occupied[g])
             group_model_seen(cluster, g);
     }
-    cluster_log(cluster, "cluster: the clock is set forward by %" PRId64 " ms", by_ms);
-    sim_jump(&cluster->server.sim, by_ms);
+    cluster_log(cluster, "cluster: the machine is suspended for %" PRId64 " ms", by_ms);
+    sim_suspend(&cluster->server.sim, by_ms);
     for (int g = 0; g < GROUP_MODEL_GROUPS; g++)
         if (occupied[g])
             cluster->group_model.groups[g].seen_ms = now_ms(cluster);

@@ -6,7 +6,7 @@
  * while (group_model_is_closed). The client deletes offsets at any time; the broker must keep the
  * offsets of subscribed topics. The model treats a deletion as a commit without an offset.
  *
- * Instead of deleting a closed group, the client sometimes sets the wall clock forward until the
+ * Instead of deleting a closed group, the client sometimes suspends the machine until the
  * offsets of the group, and perhaps the group itself, have expired. At the end, when all groups are
  * empty, it checks that everything has expired (sim_group_deleter_look).
  */
@@ -213,7 +213,7 @@ static void close_group(struct group_deleter *deleter, int group)
     deleter->closed = group;
     deleter->waits = group == GROUP_MODEL_SIMPLE || cluster_chance(cluster, 1, 2);
     if (deleter->waits && cluster_chance(cluster, 1, 2))
-        group_model_jump(cluster, cluster_pick(cluster, JUMP_MS_MIN, JUMP_MS_MAX));
+        group_model_suspend(cluster, cluster_pick(cluster, JUMP_MS_MIN, JUMP_MS_MAX));
     cluster->group_model.groups[group].closed_ns =
         cluster->server.sim.now_ns +
         cluster_pick(cluster, CLOSED_MS_MIN, CLOSED_MS_MAX) * CLOCK_NS_PER_MS;
@@ -223,7 +223,7 @@ static void wait_for_time(struct group_deleter *deleter)
 {
     struct cluster *cluster = deleter->client.cluster;
     if (!group_model_is_occupied(cluster, deleter->closed) && cluster_chance(cluster, 1, 6))
-        group_model_jump(cluster, cluster_pick(cluster, JUMP_MS_MIN, JUMP_MS_MAX));
+        group_model_suspend(cluster, cluster_pick(cluster, JUMP_MS_MIN, JUMP_MS_MAX));
     offsets_fetch(&deleter->client, deleter->closed);
 }
 

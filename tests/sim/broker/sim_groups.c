@@ -254,6 +254,11 @@ static void members_create(struct cluster *cluster)
 
 /* ---- the busy part ---- */
 
+static bool has_wrong_clocks(const struct cluster *cluster)
+{
+    return cluster->seed % 8 == 0;
+}
+
 static void trouble(struct cluster *cluster, uint64_t rebalances)
 {
     /* A client has just learned a new generation, which must therefore be durable: crash now to
@@ -272,7 +277,14 @@ static void trouble(struct cluster *cluster, uint64_t rebalances)
     case 6: cluster_restart(cluster, cluster_chance(cluster, 1, 2)); break;
     case 7:
     case 8: cluster_draw_faults(cluster); break;
-    case 9: group_model_jump(cluster, cluster_pick(cluster, 1000, RETENTION_MS)); break;
+    case 9: group_model_suspend(cluster, cluster_pick(cluster, 1000, RETENTION_MS)); break;
+    case 10:
+    case 11:
+    case 12:
+    case 13:
+        if (has_wrong_clocks(cluster))
+            sim_disturb_clock(&cluster->server.sim);
+        break;
     default: break;
     }
 }
@@ -350,17 +362,18 @@ static void look(struct cluster *cluster, struct client *deleter, bool gone)
 static void vanish(struct cluster *cluster, struct client *deleter)
 {
     if (cluster_chance(cluster, 1, 2))
-        group_model_jump(cluster, RETENTION_MS);
+        group_model_suspend(cluster, RETENTION_MS);
     cluster->quiet = true;
     cluster_run(cluster, EMPTY_MS);
-    cluster->group_model.emptied_ms = clock_wall_ms(cluster->server.sim.platform.clock);
+    cluster->group_model.emptied_ms = sim_true_ms(&cluster->server.sim);
     cluster_run(cluster, 2 * LOOK_MS);
     cluster_crash(cluster, cluster_chance(cluster, 1, 2));
+    if (has_wrong_clocks(cluster)) /* what such a clock has stored counts from the last start */
+        cluster->group_model.emptied_ms = sim_true_ms(&cluster->server.sim);
     cluster_run(cluster, LOOK_MS);
     look(cluster, deleter, false);
-    int64_t passed_ms =
-        clock_wall_ms(cluster->server.sim.platform.clock) - cluster->group_model.emptied_ms;
-    group_model_jump(cluster, RETENTION_MS - passed_ms);
+    int64_t passed_ms = sim_true_ms(&cluster->server.sim) - cluster->group_model.emptied_ms;
+    group_model_suspend(cluster, RETENTION_MS - passed_ms);
     cluster_run(cluster, LOOK_MS);
     look(cluster, deleter, true);
 }
@@ -369,6 +382,7 @@ static void finish(struct cluster *cluster, const struct client *topics, struct 
 {
     cluster_log(cluster, "cluster: faults have ended");
     cluster_end_faults(cluster);
+    sim_calm_clock(&cluster->server.sim);
     settle(cluster, topics);
     cluster_restart(cluster, cluster_chance(cluster, 1, 2));
     stay(cluster, topics, "the broker was stopped and started");

@@ -224,7 +224,7 @@ static void accepted(struct kip848_member *f, const struct follower_call *call,
     if (!response->assignment && !(call->keys & ~f->target))
         f->sure_ns = call->call.sent_ns;
     if (call->topics == f->topics && f->reads_ms == INT64_MAX)
-        f->reads_ms = clock_wall_ms(cluster->server.sim.platform.clock);
+        f->reads_ms = sim_true_ms(&cluster->server.sim);
 }
 
 static void beaten(struct client *client, struct call *base, void *body)

@@ -499,7 +499,7 @@ static void keep_assignment(
     member->keys = keys;
     member->held_since = call->claim.generation;
     member->in_moment = cluster->moment;
-    member->in_ms = clock_wall_ms(cluster->server.sim.platform.clock);
+    member->in_ms = sim_true_ms(&cluster->server.sim);
     /* After the member has revoked partitions it joins again, so that other members get them. */
     member->stage = revoked ? OUT : IN;
     cluster->totals->revoked += revoked != 0;

@@ -27,6 +27,11 @@ static int64_t sim_wall(struct clock *clock)
     return sim->wall_start_ms + sim->now_ns / CLOCK_NS_PER_MS;
 }
 
+static int64_t sim_boot(struct clock *clock)
+{
+    return container_of(clock, struct sim, clock)->clock_error_ms;
+}
+
 int64_t sim_latency(struct sim *sim)
 {
     int64_t latency = 1 + (int64_t)random_below(&sim->random, (uint64_t)sim->faults.latency_max_ns);
@@ -67,7 +72,7 @@ static void sim_say(void *context, enum log_level level, const char *line)
 void sim_init(struct sim *sim, uint64_t seed)
 {
     *sim = (struct sim){
-        .clock = { .monotonic_ns = sim_monotonic, .wall_ms = sim_wall },
+        .clock = { .monotonic_ns = sim_monotonic, .wall_ms = sim_wall, .boot_ms = sim_boot },
         .work = { .submit = job_submit },
         .random = random_seeded(seed),
         .faults = { .latency_max_ns = 1000000 },
@@ -217,12 +222,47 @@ void sim_restart(struct sim *sim)
     sim->dead = false;
     sim->crash_after = -1;
     sim->latency_worst_ns = 0;
+    if (sim->disturbed && sim->clock_error_ms > 0)
+        sim_jump(sim, -sim->clock_error_ms);
+    else if (sim->disturbed && random_chance(&sim->random, 1, 2))
+        sim_jump(sim, -(sim->clock_error_ms ? sim->clock_error_ms : sim_wall(&sim->clock)));
+}
+
+void sim_calm_clock(struct sim *sim)
+{
+    sim->disturbed = false;
+    if (sim->clock_error_ms)
+        sim_jump(sim, -sim->clock_error_ms);
 }
 
 void sim_jump(struct sim *sim, int64_t by_ms)
 {
     sim->counts.clock_jumps++;
     sim->wall_start_ms += by_ms;
+    sim->clock_error_ms += by_ms;
+}
+
+void sim_disturb_clock(struct sim *sim)
+{
+    static const int64_t years_ms = INT64_C(73) * 365 * 24 * 3600 * 1000;
+    sim->disturbed = true;
+    if (sim->clock_error_ms)
+        sim_jump(sim, -sim->clock_error_ms);
+    else if (random_chance(&sim->random, 1, 2))
+        sim_jump(sim, years_ms);
+    else
+        sim_jump(sim, -sim_wall(&sim->clock));
+}
+
+void sim_suspend(struct sim *sim, int64_t for_ms)
+{
+    sim->counts.clock_jumps++;
+    sim->wall_start_ms += for_ms;
+}
+
+int64_t sim_true_ms(const struct sim *sim)
+{
+    return sim->wall_start_ms + sim->now_ns / CLOCK_NS_PER_MS - sim->clock_error_ms;
 }
 
 void sim_note(struct sim *sim, const void *data, size_t len)

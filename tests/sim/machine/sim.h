@@ -70,7 +70,9 @@ struct sim {
     struct sim_faults faults;
     struct sim_counts counts;
     int64_t now_ns;
+    bool disturbed; /* see sim_disturb_clock */
     int64_t wall_start_ms;
+    int64_t clock_error_ms;   /* the sum of all sim_jump: how far the wall clock is ahead */
     int64_t latency_worst_ns; /* longest latency of an operation or job since the start */
     /* Number of blocking calls until the process crashes; -1: it does not crash. After the crash
      * `dead` is true, and every call fails with -EIO. The caller that gets this error returns, and
@@ -112,8 +114,18 @@ void sim_power(struct sim *sim);
 /* Make the platform usable again after sim_kill or sim_power. All files must be closed before. */
 void sim_restart(struct sim *sim);
 
-/* Change the wall clock by `by_ms` milliseconds. */
+/* Set the wall clock forward or back. No time passes. */
 void sim_jump(struct sim *sim, int64_t by_ms);
+/* Correct the wall clock if it is wrong; otherwise set it to 1970, or decades ahead. From now on,
+ * each restart may also set it to 1970 or correct it. No process starts with a clock that is ahead,
+ * because it could not tell this from time that has passed. */
+void sim_disturb_clock(struct sim *sim);
+/* Correct the wall clock, and let restarts keep it. */
+void sim_calm_clock(struct sim *sim);
+/* Let time pass while the machine is suspended: only the wall clock goes on. */
+void sim_suspend(struct sim *sim, int64_t for_ms);
+/* Return the time that a right wall clock would show. */
+int64_t sim_true_ms(const struct sim *sim);
 
 /* Add data to the trace hash. */
 void sim_note(struct sim *sim, const void *data, size_t len);

@@ -33,8 +33,9 @@ enum item_kind { ITEM_PLAIN, ITEM_TRANSACTIONAL, ITEM_COMMIT, ITEM_ABORT };
 struct item {
     enum item_kind kind;
     int key;
-    uint64_t value; /* 0: a tombstone */
-    int64_t at_ms;
+    uint64_t value;  /* 0: a tombstone */
+    int64_t at_ms;   /* the timestamp, from a clock that may be wrong */
+    int64_t true_ms; /* the time of a right clock */
     bool ends_batch, acked, durable;
     /* These are set during a check. aborted: the transaction of the record was aborted; undecided:
      * this transaction has no marker; present: the check has read the record. */
@@ -81,7 +82,8 @@ struct storage_model {
     bool damaging, damaged;
     /* because of the damage it is unknown which of two histories the log contains */
     bool blind;
-    bool deleting; /* cleanup.policy is compact,delete */
+    bool deleting; /* cleanup.policy includes delete */
+    bool wrong_clocks;
     uint64_t seed, sync_errors;
     struct compaction_totals *totals;
 };
@@ -205,7 +207,8 @@ static struct item item_draw(struct storage_model *model, enum item_kind kind)
     return (struct item){ .kind = kind,
         .key = (int)random_below(&model->random, (uint64_t)model->keys),
         .value = tombstone ? 0 : 1 + random_u64(&model->random) / 2,
-        .at_ms = clock_wall_ms(&model->sim.clock) };
+        .at_ms = clock_wall_ms(&model->sim.clock),
+        .true_ms = sim_true_ms(&model->sim) };
 }
 
 static void batch_build(struct storage_model *model, const struct item *items, size_t count,
@@ -277,7 +280,8 @@ static void do_marker(struct storage_model *model, struct log *log)
     struct batch_options options = batch_options_plain(CODEC_NONE);
     bool commit = random_chance(&model->random, 1, 2);
     struct item item = { .kind = commit ? ITEM_COMMIT : ITEM_ABORT,
-        .at_ms = clock_wall_ms(&model->sim.clock) };
+        .at_ms = clock_wall_ms(&model->sim.clock),
+        .true_ms = sim_true_ms(&model->sim) };
     struct out batch = { 0 };
     options.producer_id = TRANSACTIONAL_ID;
     options.producer_epoch = 0;
@@ -364,9 +368,11 @@ static void record_check(
                         record->timestamp != item->at_ms))
         fail(model, "the record at %" PRId64 " differs from the written one", record->offset);
     /* Look up the aborted transactions after the read, as the broker does: it reads the records of
-     * a fetch response first, and then lists their aborted transactions. */
+     * a fetch response first, and then lists their aborted transactions. It drops records that
+     * were deleted in between. */
     struct log *log = log_of(model);
-    if (item->aborted && record->offset < log->last_stable_offset &&
+    if (item->aborted && record->offset >= log->start_offset &&
+        record->offset < log->last_stable_offset &&
         !log_is_aborted(log, TRANSACTIONAL_ID, record->offset))
         fail(model, "the aborted record at %" PRId64 " is visible", record->offset);
     item->present = true;
@@ -439,7 +445,7 @@ struct newest {
 static void item_check(struct storage_model *model, int64_t at, struct newest *newest)
 {
     const struct item *item = &model->items[at];
-    bool old = clock_wall_ms(&model->sim.clock) >= item->at_ms + RETENTION_MS;
+    bool old = sim_true_ms(&model->sim) >= item->true_ms + RETENTION_MS;
     if (item->aborted) {
         model->totals->gone_aborted += !item->present;
         return;
@@ -564,8 +570,10 @@ static void topic_make(struct storage_model *model)
 {
     char keys[3][32] = { "cleanup.policy", "delete.retention.ms", "min.cleanable.dirty.ratio" };
     char values[3][16] = { "compact", "5000", "0.2" };
+    /* With wrong clocks, compaction would hide whether retention has deleted a young record. */
     if (model->deleting)
-        (void)snprintf(values[0], sizeof(values[0]), "compact,delete");
+        (void)snprintf(
+            values[0], sizeof(values[0]), "%s", model->wrong_clocks ? "delete" : "compact,delete");
     struct topic_config_entry entries[3];
     struct uuid id;
     for (int i = 0; i < 3; i++)
@@ -690,7 +698,7 @@ static bool known_raise(const struct storage_model *model, int64_t offset)
 static bool is_old(struct storage_model *model, int64_t from, int64_t to)
 {
     for (int64_t at = from; at < to; at++)
-        if (model->items[at].at_ms + DELETION_MS > clock_wall_ms(&model->sim.clock))
+        if (model->items[at].true_ms + DELETION_MS > sim_true_ms(&model->sim))
             return false;
     model->totals->expired += (uint64_t)(to - from);
     return true;
@@ -885,6 +893,8 @@ static void step_random(struct storage_model *model)
     struct log *log = log_of(model);
     if (!model->created && !log)
         topic_make(model);
+    else if (model->wrong_clocks && dice >= 990)
+        sim_disturb_clock(&model->sim);
     else if (dice < 550)
         do_append(model, log);
     else if (dice < 552)
@@ -916,6 +926,7 @@ static void model_begin(
     model->keys = seed % 3 == 0 ? KEYS_MANY : KEYS_FEW;
     model->damaging = seed % 8 == 7;
     model->deleting = seed % 8 == 5;
+    model->wrong_clocks = seed % 16 == 13 || seed % 16 == 2;
     model->config = storage_config_default();
     model->config.dir = "/data";
     model->config.wal_file_bytes = 64 * 1024;

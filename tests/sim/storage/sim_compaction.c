@@ -33,6 +33,7 @@ static int tables(const void *context, bool must)
         { "aborted data removed", t->gone_aborted },
         { "markers removed", t->gone_markers },
         { "records expired", t->expired },
+        { "clock jumps", t->sim.clock_jumps },
         { "bits flipped", t->flips },
         { "damage met by readers", t->damage_seen },
         { "logs uncleanable", t->storage.logs_uncleanable },

@@ -263,6 +263,23 @@ TEST(delegation_tokens, log_in_their_owner_until_they_expire)
     memory_broker_close(&server);
 }
 
+TEST(delegation_tokens, a_wrong_clock_neither_revives_nor_removes_them)
+{
+    struct memory_broker server;
+    struct made_token token;
+    memory_broker_open(&server, options);
+    cr_assert_eq(create(log_in(&server, "ada"), -1, &token), 0);
+    sim_jump(&server.sim, INT64_C(1000000) * MINUTE_MS);
+    memory_broker_run(&server, 5 * MINUTE_MS);
+    cr_assert_eq(log_in_by_token(client_connect(&server), &token), -1);
+    sim_calm_clock(&server.sim);
+    cr_assert_gt(log_in_by_token(client_connect(&server), &token), 0);
+    sim_suspend(&server.sim, 6 * MINUTE_MS);
+    sim_jump(&server.sim, -sim_true_ms(&server.sim));
+    cr_assert_eq(log_in_by_token(client_connect(&server), &token), -1);
+    memory_broker_close(&server);
+}
+
 TEST(delegation_tokens, refuse_wrong_logins)
 {
     struct memory_broker server;

@@ -495,6 +495,33 @@ TEST(handle_transactions, unused_ids_expire)
     memory_broker_close(&server);
 }
 
+TEST(handle_transactions, ids_and_sequences_of_1970_outlive_the_correction)
+{
+    const char *options[] = { "transactional.id.expiration.ms=100000",
+        "transaction.remove.expired.transaction.cleanup.interval.ms=1000",
+        "producer.id.expiration.ms=100000", "producer.id.expiration.check.interval.ms=1000", NULL };
+    for (int restarts = 0; restarts < 2; restarts++) {
+        begin(options);
+        sim_jump(&server.sim, 10000 - sim_true_ms(&server.sim));
+        struct producer p = producer_of("e", V2);
+        cr_assert_eq(produce(&p, 0, 1), 0);
+        cr_assert_eq(end(&p, true), 0);
+        sim_calm_clock(&server.sim);
+        if (restarts) {
+            memory_broker_stop(&server);
+            memory_broker_start(&server, options);
+        }
+        memory_broker_run(&server, 90000);
+        struct producer_state state;
+        cr_assert(log_producer(log_of(0), p.producer_id, &state));
+        cr_assert_eq(store_size(server.broker->storage, STORE_TRANSACTION).entries, 1);
+        memory_broker_run(&server, 20000);
+        cr_assert_not(log_producer(log_of(0), p.producer_id, &state));
+        cr_assert_eq(store_size(server.broker->storage, STORE_TRANSACTION).entries, 0);
+        memory_broker_close(&server);
+    }
+}
+
 TEST(handle_transactions, ids_in_use_do_not_expire)
 {
     begin((const char *[]){ "transactional.id.expiration.ms=1000",

@@ -193,6 +193,8 @@ static const struct claims_case {
     { "\"sub\":\"ada\",\"iat\":1999999000,\"exp\":1e300", NULL },
     { "\"sub\":\"ada\",\"iat\":1999999000,\"exp\":-5", NULL },
     { "\"sub\":\"ada\",\"iat\":2000002000,\"exp\":2000001000", NULL },
+    { "\"sub\":\"ada\",\"iat\":2000050000,\"exp\":2000051000", "ada" },
+    { "\"sub\":\"ada\",\"iat\":2000090000,\"exp\":2000091000", NULL }, /* stricter */
     { CLAIMS ",\"nbf\":2000000020", "ada" },
     { CLAIMS ",\"nbf\":2000000100", NULL },
     { CLAIMS ",\"nbf\":\"x\"", NULL },

@@ -583,7 +583,7 @@ TEST(expiry, pending_transaction_offsets_keep_offset_and_group)
 
 /* ---- clocks -------------------------------------------------------------------------------- */
 
-TEST(expiry, wall_clock_set_back_expires_nothing_early)
+TEST(expiry, a_wrong_wall_clock_expires_nothing_early)
 {
     begin();
     commit("g", "t", 0);
@@ -601,7 +601,9 @@ TEST(expiry, wall_clock_set_back_expires_nothing_early)
     pass(30 * SECOND);
     cr_assert(has("g", "t", 0) && has("g", "t", 1) && has("c", "t", 0) && has("g", "t", 2));
     sim_jump(&server.sim, INT64_C(1800000000000));
-    pass(2 * SECOND);
+    pass(30 * SECOND);
+    cr_assert(has("g", "t", 0) && has("g", "t", 1) && has("c", "t", 0) && has("g", "t", 2));
+    pass(10 * MINUTE);
     cr_assert(!has("g", "t", 0) && !has("g", "t", 1) && !has("g", "t", 2) && !is_there("c"));
     cr_assert(has("g", "t", 3));
     memory_broker_close(&server);
@@ -624,7 +626,7 @@ TEST(expiry, largest_settings_do_not_overflow)
     begin_with(largest);
     commit("g", "t", 0);
     pass(MINUTE);
-    sim_jump(&server.sim, INT64_C(100) * 365 * 86400000);
+    sim_suspend(&server.sim, INT64_C(100) * 365 * 86400000);
     pass(5 * SECOND);
     cr_assert(has("g", "t", 0));
     memory_broker_close(&server);

@@ -108,6 +108,21 @@ TEST(runner_inputs, silent_partitions_are_waited_for_only_once)
     end(engine);
 }
 
+TEST(runner_inputs, a_corrected_wall_clock_closes_windows_without_a_record)
+{
+    static const char *const settings[] = { "idle.advance=wallclock", NULL };
+    struct engine *engine = begin(settings);
+    int64_t now_ms = sim_true_ms(&engine->sim);
+    sim_jump(&engine->sim, -now_ms);
+    produce_one(engine, 0, now_ms, NULL);
+    engine_pass(engine, 70000);
+    expect_rows(engine, 0);
+    sim_calm_clock(&engine->sim);
+    engine_pass(engine, 61000);
+    expect_rows(engine, 1);
+    end(engine);
+}
+
 /* Produce 100 records within 100 s of event time in one partition. */
 static void produce_burst(struct engine *engine, int32_t partition, int64_t from)
 {

@@ -296,6 +296,17 @@ static int64_t test_monotonic(struct clock *clock)
     return container_of(clock, struct platform_test, clock)->now_ns;
 }
 
+static int64_t test_boot(struct clock *clock)
+{
+    return container_of(clock, struct platform_test, clock)->boot_ms;
+}
+
+void platform_test_set_clock(struct platform_test *test, int64_t wall_ms)
+{
+    test->boot_ms += wall_ms - test->wall_ms;
+    test->wall_ms = wall_ms;
+}
+
 static int64_t test_wall(struct clock *clock)
 {
     return container_of(clock, struct platform_test, clock)->wall_ms;
@@ -328,7 +339,7 @@ void platform_test_begin(struct platform_test *test)
     *test = (struct platform_test){
         .disk = { .table = &wrap_table },
         .free_bytes = UINT64_MAX,
-        .clock = { .monotonic_ns = test_monotonic, .wall_ms = test_wall },
+        .clock = { .monotonic_ns = test_monotonic, .wall_ms = test_wall, .boot_ms = test_boot },
         .now_ns = INT64_C(1000000000),
         .wall_ms = INT64_C(1700000000000),
         .work = { .submit = test_work },

@@ -60,7 +60,7 @@ struct platform_test {
      * system. */
     const char *exact_sync_all_except;
     struct clock clock;
-    int64_t now_ns, wall_ms;
+    int64_t now_ns, wall_ms, boot_ms;
     struct work work;
     struct list submitted, finished; /* jobs of the thread pool */
     bool hold_jobs;                  /* the thread pool runs no jobs */
@@ -80,6 +80,8 @@ void platform_test_end(struct platform_test *test);
 
 /* Advances both clocks, and fires the timers that are due. */
 void platform_test_pass(struct platform_test *test, int64_t ms);
+/* Sets the wall clock. No time passes. */
+void platform_test_set_clock(struct platform_test *test, int64_t wall_ms);
 /* Runs one step of everything in flight: asynchronous operations, jobs, their `done`, due
  * timers. */
 void platform_test_poll(struct platform_test *test);

@@ -104,7 +104,7 @@ static struct memory_log filter_with(struct compaction_input *input, const struc
     struct random random = random_seeded(1);
     uint8_t secret[OFFSET_MAP_SECRET];
     random_bytes(&random, secret, sizeof(secret));
-    *filter = (struct cleaner_filter){ .now_ms = input->now_ms,
+    *filter = (struct cleaner_filter){ .clock = { .now_ms = input->now_ms },
         .delete_retention_ms = KEEP,
         .dirty_from = input->from,
         .mapped_end = input->from,

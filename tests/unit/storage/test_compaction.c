@@ -404,6 +404,50 @@ TEST(compaction, drops_a_tombstone_after_delete_retention)
     end(&trial);
 }
 
+TEST(compaction, keeps_a_tombstone_when_the_clock_is_corrected)
+{
+    struct trial trial;
+    begin(&trial);
+    int64_t now_ms = trial.test.platform.wall_ms;
+    platform_test_set_clock(&trial.test.platform, 10000);
+    write_round(&trial, 40);
+    write_key(&trial, 3, true);
+    for (int i = 0; i < 40; i++)
+        write_key(&trial, 7, false);
+    pass(&trial, 5000);
+    cr_assert_gt(stats(&trial).compaction_horizons, 0);
+    platform_test_set_clock(&trial.test.platform, now_ms);
+    for (int day = 0; day < 2; day++) {
+        for (int i = 0; i < 40; i++)
+            write_key(&trial, 7, false);
+        pass(&trial, 5000);
+        cr_assert_eq(consume(&trial).value[3], day == 0 ? -1 : 0);
+        pass_at_once(&trial, INT64_C(24) * 3600 * 1000);
+    }
+    end(&trial);
+}
+
+/* Old records that are merged with new ones again and again would never expire. */
+TEST(compaction, leaves_old_segments_to_retention)
+{
+    struct trial trial;
+    setup(&trial);
+    trial.test.config.defaults.retention_ms = 3600000;
+    trial.test.config.defaults.segment_bytes = 1 << 20;
+    open_topic(&trial);
+    config_set(&trial, "t", "cleanup.policy", "compact,delete");
+    write_key(&trial, 3, false);
+    for (int i = 0; i < 9; i++) {
+        write_key(&trial, 7, false);
+        pass(&trial, 3000);
+        pass_at_once(&trial, 600000);
+    }
+    cr_assert_gt(stats(&trial).compactions, 0);
+    cr_assert_eq(consume(&trial).value[3], 0);
+    cr_assert_gt(consume(&trial).value[7], 0);
+    end(&trial);
+}
+
 TEST(compaction, repeats_when_the_keys_do_not_fit_the_map)
 {
     struct trial trial;

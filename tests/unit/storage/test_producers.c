@@ -1,4 +1,5 @@
 /* The state of idempotent producers: sequence numbers, duplicates, epochs, expiration. */
+#include "storage/platform/clock_steps.h"
 #include "storage/producers.h"
 
 #include "tests/test.h"
@@ -116,7 +117,7 @@ TEST(producers, are_removed_by_age_and_by_number)
     cr_assert_eq(check(3, 0, 0, 100), PRODUCER_DUPLICATE);
     /* expires the producers that were last used before the time 300: only producer 3, used at
      * 200 */
-    producer_table_expire(&table, 1300);
+    producer_table_expire(&table, &(struct clock_steps){ .now_ms = 1300 });
     cr_assert_eq(table.count, 2);
     cr_assert_eq(check(3, 0, 0, 100), PRODUCER_OK);
     cr_assert_eq(check(1, 0, 100, 100), PRODUCER_DUPLICATE);

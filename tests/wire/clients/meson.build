@@ -4,7 +4,7 @@ foreach name : ['cli_help', 'cli_process', 'completions', 'examples']
     depends: wire_programs + example_modules, timeout: 60, priority: 1)
 endforeach
 
-client_programs = wire_programs + installed_programs + [wordcount]
+client_programs = wire_programs + installed_programs + [wordcount, fail_call_shim]
 foreach name : ['group_member', 'rdkafka_cases', 'rdkafka_copier', 'rdkafka_load', 'rdkafka_secure', 'rdkafka_token']
   client_programs += executable(name, name + '.c', dependencies: rdkafka_dep, build_by_default: false)
 endforeach

@@ -12,10 +12,12 @@ import stat
 import subprocess
 import sys
 import tempfile
+import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 import harness
 import jvm
+import preload
 
 FILES = ["broker.pem", "broker.properties", "ca.key", "ca.pem", "client.properties", "librdkafka.properties"]
 
@@ -29,6 +31,7 @@ class Secure:
         self.log_path = pathlib.Path(self._directory.name, "log")
         self.port = harness.free_port()
         self.process = None
+        self.env = {}
 
     def command(self, *words):
         return [harness.MILLRACE, "serve", "--secure", self.path, *words]
@@ -37,7 +40,7 @@ class Secure:
         """Start the broker, and return what it printed and logged until it was ready."""
         with open(self.log_path, "wb") as log:
             self.process = harness.spawn(self.command(*words), stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                                         env=environment())
+                                         env={**environment(), **self.env})
         if wait:
             harness.wait_until(lambda: "Kafka Server started" in self.log() and not (self.path / "unfinished").exists()
                                or self.process.poll() is not None, what="the start")
@@ -221,6 +224,28 @@ def test_the_certificate_is_renewed():
         own = (broker.path / "broker.pem").read_bytes()
         broker.start()
         assert (broker.path / "broker.pem").read_bytes() == own
+
+
+def test_wrong_clocks_leave_no_useless_certificate():
+    preload.need()
+    with Secure() as broker:
+        clock = preload.Shim(broker.path.parent, 0, "EIO")
+        broker.env = clock.env
+        clock.set_wall(100 - int(time.time()))
+        done = harness.run(broker.command(), env=clock.env, check=False)
+        assert done.returncode and b"the system's clock is not set" in done.stderr, done
+        clock.set_wall(0)
+        broker.first()
+        broker.stop()
+        clock.set_wall(100 - int(time.time()))
+        assert "is new" not in broker.start()
+        broker.stop()
+        clock.set_wall(5 * 365 * 86400)
+        assert "The old certificate: it has expired" in broker.start()
+        broker.stop()
+        clock.set_wall(0)
+        assert "The old certificate: it is not valid yet" in broker.start()
+        broker.run("topics", "list")
 
 
 def test_kafkas_tools():

@@ -255,6 +255,12 @@ ssize_t preadv2(int fd, const struct iovec *iov, int count, off_t position, int 
 
 /* ---- time ---------------------------------------------------------------------------------- */
 
+time_t time(time_t *ret)
+{
+    time_t now = NEXT(time)(NULL) + atomic_load(&fail.state->wall_s);
+    return ret ? *ret = now : now;
+}
+
 int clock_gettime(clockid_t clock, struct timespec *ret)
 {
     int result = NEXT(clock_gettime)(clock, ret);

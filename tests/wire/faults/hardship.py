@@ -106,6 +106,8 @@ def test_clock_jumps():
             count = len(book.read("t", 0))
             assert count == book.acked_count(), f"jump of {jump} s: {count} of {book.acked_count()}"
             assert time.monotonic() - began < harness.AT_ONCE_S, f"jump of {jump} s: slow"
+        assert broker.log_text().count("the system's clock was set forward") == 3, broker.log_tail()
+        assert broker.log_text().count("the system's clock was set back") == 3, broker.log_tail()
         broker.restart(crash=True)
         shim.set_wall(-DAY_S)
         book.check(broker)

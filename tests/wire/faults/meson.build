@@ -1,8 +1,9 @@
+fail_call_shim = shared_library('fail_call', 'fail_call.c', override_options: ['b_sanitize=none', 'b_lundef=true'],
+  build_by_default: false)
 fault_programs = wire_programs + example_modules + [
   executable('kill_verifier', 'kill_verifier.c', dependencies: rdkafka_dep, build_by_default: false),
   executable('cut_disk', 'cut_disk.c', build_by_default: false),
-  shared_library('fail_call', 'fail_call.c', override_options: ['b_sanitize=none', 'b_lundef=true'],
-    build_by_default: false),
+  fail_call_shim,
 ]
 
 # Name and timeout in seconds. Each is short here; its first lines say how to run it for long.

@@ -1,0 +1,31 @@
+/*
+ * rolling.h - decides where a log's segments end. Only for files in storage/.
+ *
+ * Retention deletes whole segments. So besides segment.bytes and segment.ms, the limits of
+ * retention bound a segment; otherwise a retention below them would have no effect until the
+ * segment is full. The decisions depend only on the log and its records, so a replay repeats them.
+ */
+#ifndef STORAGE_ROLLING_H
+#define STORAGE_ROLLING_H
+
+#include "storage/segment/segment.h"
+#include "storage/storage.h"
+
+enum {
+    ROLLING_PARTS = 4, /* a segment has at most this part of retention.bytes and retention.ms, */
+    ROLLING_BYTES_MIN = 1 << 20, /* but need not be smaller than this */
+    ROLLING_MS_MIN = 60 * 1000,  /* or shorter than this */
+    /* A log with so many segments gets no more for the sake of retention.ms. Otherwise an import of
+     * years of records could make a file for each batch. */
+    ROLLING_SEGMENTS_MAX = 64,
+};
+
+/* Return whether the batch must begin a new segment after `segment`, the active one. */
+bool rolling_is_due(
+    const struct log *log, const struct segment *segment, const struct batch_view *batch);
+/* Return whether compaction may merge the segments from `first` to `last`, which have `size` bytes,
+ * into one. */
+bool rolling_may_merge(const struct log *log, const struct segment_metadata *first,
+    const struct segment_metadata *last, uint64_t size);
+
+#endif
