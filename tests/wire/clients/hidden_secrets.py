@@ -18,6 +18,7 @@ import certificates
 import harness
 import logins
 import probe
+import processors
 import schema_registry
 import token_issuer
 
@@ -197,6 +198,14 @@ def test_keys_that_cannot_be_read() -> None:
                             "--set", f"sasl.oauthbearer.jwks.endpoint.url=http://me:hush@{host}/keys"], check=False)
     assert f"cannot be read from http://***@{host}/keys".encode() in done.stderr, done
     assert_hidden(done.stdout + done.stderr, "the log")
+
+
+def test_a_refused_setting_of_a_processor() -> None:
+    with harness.Broker() as broker:
+        plugin = processors.build("words.c", broker.directory)
+        done = processors.load(broker, plugin, "words", check=False, on_error="amqp://me:hush@host")
+        assert b"amqp://***@host" in done.stderr, done
+        assert_hidden(broker.log_text(), "the log")
 
 
 def test_no_core_dump() -> None:
