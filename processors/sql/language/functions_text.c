@@ -88,11 +88,12 @@ static struct sql_value change_case(struct sql_frame *frame, struct sql_value te
     }
     if (!frame->locale)
         frame->locale = newlocale(LC_CTYPE_MASK, "C.UTF-8", (locale_t)0);
+    if (!frame->locale)
+        return sql_row_fails(frame, "the case of letters beyond ASCII needs the locale C.UTF-8");
     struct out changed = { 0 };
     for (size_t at = 0, len; at < text.n; at += len) {
         wint_t letter = decode((const uint8_t *)text.p + at, &len);
-        if (frame->locale)
-            letter = upper ? towupper_l(letter, frame->locale) : towlower_l(letter, frame->locale);
+        letter = upper ? towupper_l(letter, frame->locale) : towlower_l(letter, frame->locale);
         encode(&changed, letter);
     }
     struct sql_value result = sql_text_result(frame, bytes_of(changed.data, changed.len));
