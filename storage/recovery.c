@@ -496,7 +496,15 @@ static int replay_batch(struct recovery *recovery, uint64_t lsn, const struct wa
         view = replay_damaged_view(log, header->base_offset, payload.len);
         damaged = true;
     }
-    struct segment *segment = log_add_batch(log, &view, 0);
+    struct segment *before = log_active_segment(log), *segment = log_add_batch(log, &view, 0);
+    /* With other limits of segments, the last process has appended this batch to `before`. An empty
+     * write lets writeback_truncate_files find the rest of that file. */
+    if (before && before != segment && before->unchecked &&
+        !(before->meta.flags & SEGMENT_LARGE_BATCH)) {
+        int status = replay_run_add(recovery, log, before, bytes_of("", 0));
+        if (status < 0)
+            return status;
+    }
     /* Trust no byte of this segment, although this process writes it: readers must verify it, so
      * that they find the damaged batch. */
     if (damaged)

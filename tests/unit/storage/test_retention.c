@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "protocol/base/mem.h"
 #include "storage/rolling.h"
 #include "tests/test.h"
 #include "tests/unit/storage/storage_test.h"
@@ -248,6 +249,24 @@ TEST(retention, bytes_below_the_segment_size_bound_the_log)
     cr_assert_lt(log->size_bytes, 2000000 + ROLLING_BYTES_MIN);
     cr_assert(platform_test_said(&test.platform, "bytes): beyond retention.bytes=2000000"));
     storage_test_kill(&test);
+    storage_test_check(&test, storage_test_log(&test, "t", 0));
+    storage_test_end(&test);
+}
+
+TEST(retention, a_replay_with_smaller_segments_leaves_no_rest_in_the_old_file)
+{
+    struct storage_test test;
+    struct log *log = begin(&test, NULL, NULL);
+    size_t len;
+    storage_test_fill(&test, log, 10000);
+    uint64_t checkpointed = log->size_bytes;
+    storage_test_reopen(&test);
+    storage_test_fill(&test, storage_test_log(&test, "t", 0), 50000);
+    storage_test_pass(&test, 1200);
+    test.config.defaults.segment_bytes = 8000;
+    storage_test_kill(&test);
+    mem_free(platform_test_file(&test.platform, "t-0/00000000000000000000.log", &len));
+    cr_assert_eq(len, checkpointed);
     storage_test_check(&test, storage_test_log(&test, "t", 0));
     storage_test_end(&test);
 }
