@@ -6,7 +6,8 @@
  * not tell which certificates are trusted.
  *
  * Java trusts the certificates with the attribute trustedKeyUsage, and the certificate of each key.
- * Without a password it checks no MAC, and skips the encrypted safes.
+ * Without a password it checks no MAC, and skips the encrypted safes. A file of OpenSSL that has
+ * nothing but certificates is of no use to Java; here all of them are trusted, as in a PEM file.
  *
  * Keystores of Java before 2021 encrypt certificates with RC2, which OpenSSL 3 has in its legacy
  * provider only. That provider is loaded into a library context of its own, for one file.
@@ -123,14 +124,26 @@ static int add_certificate(struct keystore *store, const PKCS12_SAFEBAG *bag, st
     return certificate ? 0 : -EINVAL;
 }
 
+static bool has_only_unmarked_certificates(const struct reading *from)
+{
+    for (int i = 0; i < sk_PKCS12_SAFEBAG_num(from->bags); i++) {
+        const PKCS12_SAFEBAG *bag = sk_PKCS12_SAFEBAG_value(from->bags, i);
+        if (!is_certificate(bag) || is_marked_as_trusted(bag) ||
+            PKCS12_SAFEBAG_get0_attr(bag, NID_localKeyID))
+            return false;
+    }
+    return !from->skipped;
+}
+
 static int read_trusted(struct keystore *store, const struct reading *from, struct out *why)
 {
+    bool all = has_only_unmarked_certificates(from);
     int status = 0;
     for (int i = 0; !status && i < sk_PKCS12_SAFEBAG_num(from->bags); i++) {
         const PKCS12_SAFEBAG *bag = sk_PKCS12_SAFEBAG_value(from->bags, i);
         if (is_encrypted_key(bag))
             bag = certificate_of(from, bag);
-        else if (!is_certificate(bag) || !is_marked_as_trusted(bag))
+        else if (!all && (!is_certificate(bag) || !is_marked_as_trusted(bag)))
             bag = NULL;
         if (bag)
             status = add_certificate(store, bag, why);
