@@ -176,7 +176,8 @@ void writeback_disk_full(struct storage *storage, int status)
     storage->writeback.full = true;
     storage->writeback.full_status = status;
     if (!was_full)
-        platform_log(storage->platform, LOG_ERROR, "%s: appends are refused while %s", storage->dir,
+        platform_log(storage->platform, LOG_ERROR,
+            "%s: %s; appends are refused until it has free space", storage->dir,
             storage_error_text(storage, -ENOSPC));
     storage->writeback.paused |= status != 0;
     timer_set(storage->platform->timers, &storage->writeback.retry_timer,
