@@ -13,15 +13,18 @@ started here dies with the test: leaving the `with` block ends it, and the kerne
 test itself be killed.
 
 main() runs every function named test_*, prints TAP (meson counts the cases) and exits 1 when one failed.
-With arguments only the named tests run; --list names them.
+Tests marked @long_only or @unsanitized are left out of the plan where they do not apply. With arguments
+the named tests run, whatever their marks; --list names all tests.
 
 Environment: MILLRACE_BUILD is the build directory (meson sets it; else build/ of the checkout).
+CHECK_LEVEL is `normal` (the default) or `long`. SEED=N repeats a random test.
 WIRE_BOOTSTRAP=HOST:PORT makes the tests that use shared_broker() run against a cluster that is already
 there, for example Apache Kafka: what passes here and not there is a difference to explain.
 """
 
 import atexit
 import ctypes
+import functools
 import json
 import os
 import pathlib
@@ -40,6 +43,12 @@ ROOT = pathlib.Path(__file__).resolve().parents[3]
 BUILD = pathlib.Path(os.environ.get("MILLRACE_BUILD", ROOT / "build")).resolve()
 MILLRACE = BUILD / "millrace"
 
+LEVEL = os.environ.get("CHECK_LEVEL") or "normal"
+if LEVEL not in ("normal", "long"):
+    sys.exit(f"CHECK_LEVEL is '{LEVEL}'; the levels are normal and long")
+LONG = LEVEL == "long"
+NORMAL_SEED = 1
+
 # A wait ends as soon as its condition is true. So these limits are long: only a test that fails waits for their end.
 WAIT_S = 60
 RUN_S = 120
@@ -52,7 +61,7 @@ ERROR_LINES_FIRST = 3
 
 
 class Skip(Exception):
-    """Raise it in a test that cannot run here; the reason is printed and counted as a skip."""
+    """Raise it if the machine lacks something that the test needs; the reason is printed and counted as a skip."""
 
 
 class Failed(AssertionError):
@@ -142,6 +151,7 @@ def kcat(broker, *words, input=None, **options):
     return run(["kcat", "-b", broker.bootstrap, *words], input=input, **options).stdout
 
 
+@functools.cache
 def is_sanitized():
     """Was the broker built with a sanitizer? Then its times and memory say nothing."""
     return MILLRACE.exists() and b"__asan_" in MILLRACE.read_bytes()
@@ -404,6 +414,32 @@ def json_lines(data):
 
 # ---- the runner --------------------------------------------------------------------------------
 
+@functools.cache
+def seed():
+    """Return and print the seed of this run: SEED if set, a new one at the long level, else a fixed one."""
+    number = int(os.environ.get("SEED") or (random.SystemRandom().randrange(1 << 32) if LONG else NORMAL_SEED))
+    print(f"# SEED={number}", flush=True)
+    return number
+
+
+def long_only(case):
+    """Mark a test that runs only at the long level: it is expensive, or asserts a time."""
+    case.long_only = True
+    return case
+
+
+def unsanitized(case):
+    """Mark a test that makes no sense in a build with a sanitizer."""
+    case.unsanitized = True
+    return case
+
+
+def _applies(case):
+    if hasattr(case, "long_only") and not LONG:
+        return False
+    return not (hasattr(case, "unsanitized") and is_sanitized())
+
+
 def _run_case(case):
     try:
         case()
@@ -420,8 +456,13 @@ def _run_case(case):
     return f"ok {{}} - {case.__name__}", True
 
 
-def main(names):
+def main(names, *marks):
+    """Run the tests among `names`. `marks`, such as long_only, apply to all of them."""
     cases = [value for name, value in names.items() if name.startswith("test_") and callable(value)]
+    if not cases:
+        sys.exit("this file has no tests")
+    for mark in marks:
+        cases = [mark(case) for case in cases]
     if sys.argv[1:] == ["--list"]:
         print("\n".join(case.__name__ for case in cases))
         return
@@ -430,6 +471,8 @@ def main(names):
         if unknown:
             sys.exit(f"no such test: {', '.join(sorted(unknown))}")
         cases = [case for case in cases if case.__name__ in sys.argv[1:]]
+    else:
+        cases = [case for case in cases if _applies(case)]
     if not MILLRACE.exists():
         sys.exit(f"{MILLRACE} is not there: build it, or say with MILLRACE_BUILD where it is")
     for number in signal.SIGINT, signal.SIGQUIT, signal.SIGHUP:
@@ -443,4 +486,4 @@ def main(names):
         print(line.format(number), flush=True)
     if isinstance(_shared, Broker):
         _shared.remove()
-    sys.exit(0 if all_good and cases else 1)
+    sys.exit(0 if all_good else 1)
