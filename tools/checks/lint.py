@@ -17,7 +17,7 @@ import subprocess
 import sys
 import time
 
-ROOT = pathlib.Path(__file__).resolve().parents[1]
+ROOT = pathlib.Path(__file__).resolve().parents[2]
 FOLDERS = ("broker", "processors", "protocol", "storage", "tools")
 FILE_TIMEOUT_S = 180
 # A tenth of its usual steps in a function finds what it finds early, in a third of the time.
