@@ -1,3 +1,4 @@
+# shellcheck shell=bash disable=SC2034 # its variables are for the scripts that source it
 # stage.sh - sourced by the scripts of this folder, in the root of the repository.
 
 # stage DIR: install Millrace below DIR/usr, and set `build` to the build directory and `version` to the version. The

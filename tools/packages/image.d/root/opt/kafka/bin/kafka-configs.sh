@@ -14,7 +14,7 @@ brokers | broker) kind=$BROKER ;;
 esac
 
 # add OPERATION KEY [VALUE]: add a change to the request
-changes= change_count=0
+changes='' change_count=0
 add() {
     changes+=$(hex_text "$2")$1
     [ $# = 3 ] && changes+=$(hex_text "$3") || changes+=ffff

@@ -7,7 +7,7 @@ option[bootstrap-server]=${option[bootstrap-server]-${option[broker-list]-}}
 need bootstrap-server topic
 
 arguments=(-q -b "${option[bootstrap-server]}")
-parse_key= separator='\t'
+parse_key='' separator='\t'
 while IFS= read -r property; do
     case $property in
     parse.key=*) parse_key=${property#*=} ;;

@@ -28,7 +28,10 @@ is_default() {
 data=$(sed -n 's/^log\.dirs=//p' <<<"$config")
 ! is_default log.dir log.dirs || { data=$DATA && export KAFKA_LOG_DIRS=$DATA; }
 ! is_default listeners advertised.listeners || export KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://localhost:9092
-[ -n "${CLUSTER_ID-}" ] || ! [ -e "$CLUSTER_ID_FILE" ] || export CLUSTER_ID=$(<"$CLUSTER_ID_FILE")
+if [ -z "${CLUSTER_ID-}" ] && [ -e "$CLUSTER_ID_FILE" ]; then
+    CLUSTER_ID=$(<"$CLUSTER_ID_FILE")
+    export CLUSTER_ID
+fi
 
 # MILLRACE_SOCKET of the image is this link, so that `millrace process` finds the broker.
 ln -sfn "$data/control.sock" /var/lib/kafka/control.sock 2>/dev/null

@@ -1,3 +1,4 @@
+# shellcheck shell=bash disable=SC2034 # its variables are for the scripts that source it
 # tool.sh - what the scripts in /opt/kafka/bin share: the options of Kafka's tools, and requests to a broker
 set -uo pipefail
 CLUSTER_ID_FILE=/etc/kafka/cluster.id
