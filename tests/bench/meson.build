@@ -22,7 +22,7 @@ foreach name, dependencies : benches
   if name == 'processors' # storage, engine, worker thread and plugin at once: for ThreadSanitizer
     test('threads_processors', bench, suite: 'threads', args: ['30000', '1000'], timeout: 120)
   elif name == 'storage' # fails unless many batches share a flush of the disk, however fast it is
-    test('group_commit', bench, suite: 'wire', args: ['1', '300'], timeout: 120)
+    test('group_commit', bench, suite: 'long', args: ['1', '300'], timeout: 120)
   endif
 endforeach
 

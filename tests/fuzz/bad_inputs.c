@@ -11,7 +11,7 @@
  *
  * Decoding a request may allocate 64 KiB + 4 times its size. The broker must answer it or close the
  * connection; Fetch, JoinGroup and SyncGroup may wait, and Produce with acks=0 has no response. The
- * CPU time is limited too. A slow request is repeated, since the first attempt may include cache
+ * At the long level, CPU time is limited too. A slow request is repeated, since the first attempt may include cache
  * misses and page faults.
  *
  * Finally each array in the newest version of each request gets 1,000 and then 16,000 different
@@ -34,6 +34,7 @@
 #include "tests/fuzz/checked_broker.h"
 #include "tests/fuzz/field_offsets.h"
 #include "tests/fuzz/grammar.h"
+#include "tests/level.h"
 
 enum {
     INPUTS_PER_BROKER = 1000, /* after this many requests a new broker starts */
@@ -320,12 +321,12 @@ static void feed(struct table *t, const uint8_t *data, size_t len, bool whole)
         least.excessive &= cost.excessive;
         if (i == 0)
             classify(t, responses, frame, whole);
-        if (cost.ns <= SLOW_NS && !cost.excessive)
+        if ((cost.ns <= SLOW_NS || !level_is_long()) && !cost.excessive)
             break;
     }
     note_worst(t, &t->time, (double)least.ns / 1000);
     note_worst(t, &t->whole, (double)least.bytes);
-    if (least.ns > LIMIT_NS)
+    if (least.ns > LIMIT_NS && level_is_long())
         complain(t, "took too much CPU time");
     if (least.excessive)
         complain(t, "refusing it took more than 64 KiB + 4 times its size");
@@ -529,7 +530,7 @@ static void crowds(struct table *t, const struct api_schema *api)
         int64_t many = crowd_once(t, api, t->detail, CROWD_MANY);
         note_worst(t, &t->crowd, (double)many / 1000000);
         int64_t square = few * (CROWD_MANY / CROWD_FEW) * (CROWD_MANY / CROWD_FEW);
-        if (many > CROWD_FREE_NS && many > square / 2)
+        if (many > CROWD_FREE_NS && many > square / 2 && level_is_long())
             complain(t, "its time grows with the square of the elements");
     }
 }

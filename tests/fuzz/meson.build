@@ -1,5 +1,6 @@
 # One line for each target: NAME is fuzz_NAME.c with the corpus in corpus/NAME/, and what it links. With clang and
-# AddressSanitizer each is a libFuzzer program that searches for a few seconds; in other builds it runs its corpus once.
+# AddressSanitizer each is a libFuzzer program that runs its corpus and a fixed number of mutations, and at the long
+# level searches from a new seed, which it prints. In other builds it runs its corpus once.
 # To search longer: `build/asan/tests/fuzz/fuzz_codec -max_total_time=600 found tests/fuzz/corpus/codec`.
 
 # The code that feeds the broker has no coverage counters, because the fuzzer must not count it.
@@ -13,6 +14,7 @@ fuzz_clients_lib = static_library('fuzz_clients', fuzz_clients, include_director
   dependencies: broker_dep.partial_dependency(compile_args: true, includes: true, sources: true),
   build_by_default: false)
 
+search = find_program('search')
 fuzz_targets = {
   'batch': [protocol_dep],
   'codec': [test_messages_dep],
@@ -24,17 +26,16 @@ fuzz_targets = {
 }
 foreach name, dependencies : fuzz_targets
   corpus = meson.current_source_dir() / 'corpus' / name
-  args = [corpus]
-  if fuzz_search
-    found = meson.current_build_dir() / 'found_' + name
-    run_command('mkdir', '-p', found, check: true)
-    args = ['-max_total_time=4', '-timeout=5', '-error_exitcode=1', '-rss_limit_mb=2048', '-max_len=20000',
-      '-artifact_prefix=' + found + '/', found, corpus]
-  endif
   program = executable('fuzz_' + name, 'fuzz_' + name + '.c', fuzz_search ? [] : files('corpus_runner.c'),
     dependencies: dependencies, include_directories: root_include, c_args: coverage_args,
     link_args: fuzz_search ? ['-fsanitize=fuzzer'] : [], build_by_default: false)
-  test('fuzz_' + name, program, suite: 'fuzz', args: args)
+  if not fuzz_search
+    test('fuzz_' + name, program, suite: 'fuzz', args: corpus, timeout: 120)
+    continue
+  endif
+  test('fuzz_' + name, search, suite: 'fuzz', args: [program, corpus, '-seed=1', '-runs=2000'], timeout: 120)
+  test('fuzz_' + name + '_search', search, suite: ['search', 'long'], timeout: 120,
+    args: [program, corpus, '-max_total_time=30', '-timeout=5'])
 endforeach
 
 # 150,000 requests with one error each: `build/tests/fuzz/bad_inputs [denied] [API-KEY]`

@@ -33,8 +33,6 @@ history_lib = static_library('history', ['storage/history.c', 'storage/damage.c'
 sim_storage = executable('sim_storage', 'storage/sim_storage.c', link_with: history_lib, dependencies: sim_dep,
   build_by_default: false)
 test('sim_storage', sim_storage, suite: 'sim', args: ['1', (700 / part).to_string(), '1000'], timeout: 300)
-# New seeds. The test prints the first one, and for each failure the command that repeats it.
-test('sim_storage_fresh', sim_storage, suite: 'fresh', args: ['0', '--seconds=40'], timeout: 240)
 test('sim_storage_twice', sim_storage, suite: 'sim', args: ['5000', (50 / part).to_string(), '1000', '--twice'],
   timeout: 300)
 foreach lie : ['sync', 'sync_dir', 'durable']
@@ -53,11 +51,12 @@ test('sim_compaction_twice', sim_compaction, suite: 'sim', args: ['5000', '20', 
 # [--seconds=N] [--length=N | WORKLOAD...]`.
 sim_exhaustive = executable('sim_exhaustive', 'storage/sim_exhaustive.c', link_with: history_lib,
   dependencies: [sim_dep, xxhash_dep], build_by_default: false)
-test('sim_exhaustive', sim_exhaustive, suite: 'sim', args: ['--seconds=10'], timeout: 300)
+test('sim_exhaustive', sim_exhaustive, suite: 'sim', timeout: 300,
+  args: ['AAA', 'OOA', 'UPU', 'aupA', 'ACAC'] + (part == 1 ? ['oouA'] : []))
+test('sim_exhaustive_all', sim_exhaustive, suite: 'long', timeout: 3600, priority: 1)
 
 # Turns off each durability rule of storage/ (storage/wal/durability_rules.h) in turn:
 # `build/tests/sim/sim_mutants [NAME...]`.
-# In the suite `fresh`, which tools/check runs in one build only. It takes longest, so it starts early.
 storage_mutants_lib = static_library('storage_mutants', storage_sources,
   include_directories: root_include, c_args: '-DMILLRACE_MUTANTS',
   dependencies: [protocol_dep, uring_dep, xxhash_dep, threads_dep], build_by_default: false)
@@ -76,7 +75,7 @@ if criterion_dep.found()
       override_options: ['optimization=0'],
       dependencies: [protocol_dep, uring_dep, xxhash_dep, threads_dep, criterion_dep], build_by_default: false)
   endforeach
-  test('sim_mutants', sim_mutants, suite: 'fresh', depends: mutant_units, timeout: 900, priority: 1)
+  test('sim_mutants', sim_mutants, suite: 'long', depends: mutant_units, timeout: 1800, priority: 1)
 endif
 
 # Two processors that read live, with kills and power cuts, have the same output as copies that read
@@ -120,13 +119,16 @@ test('sim_transactions', sim_transactions, suite: 'sim', args: ['1', (50 / part)
 sim_groups = executable('sim_groups', ['broker/sim_groups.c', 'broker/sim_group_deleter.c'],
   link_with: cluster_libs, dependencies: [sim_dep, broker_dep], build_by_default: false)
 test('sim_groups', sim_groups, suite: 'sim', args: ['1', (150 / part).to_string(), '15000'], timeout: 300)
-# New seeds.
-test('sim_groups_fresh', sim_groups, suite: 'fresh', args: ['fresh', '--seconds=8'], timeout: 120)
 
 # A share group; `build/tests/sim/sim_shares FIRST-SEED COUNT STEPS`.
 sim_shares = executable('sim_shares', ['broker/sim_shares.c', 'broker/sim_share_member.c', 'broker/share_model.c'],
   link_with: cluster_libs, dependencies: [sim_dep, broker_dep], build_by_default: false)
 test('sim_shares', sim_shares, suite: 'sim', args: ['1', (60 / part).to_string(), '12000'], timeout: 300)
+
+# New seeds. Each test prints the first one, and for a failure the command that repeats it.
+foreach program : [sim_storage, sim_compaction, sim_broker, sim_transactions, sim_groups, sim_shares]
+  test(program.name() + '_fresh', program, suite: 'long', args: ['fresh', '--seconds=40'], timeout: 600)
+endforeach
 
 # Seeds that found defects.
 test('regression_seeds', files('regression_seeds.py'), suite: 'sim', timeout: 300,
@@ -138,11 +140,14 @@ test('regression_seeds', files('regression_seeds.py'), suite: 'sim', timeout: 30
 broker_mutants_lib = static_library('broker_mutants', broker_sources, include_directories: broker_includes,
   c_args: '-DMILLRACE_MUTANTS', build_by_default: false,
   dependencies: [processors_dep, uv_dep, xxhash_dep, jansson_dep, http_parser_dep, pcre2_dep, openssl_dep])
+coordinator_mutants = []
 foreach name, sources : {
     'groups': files('broker/sim_groups.c', 'broker/sim_group_deleter.c'),
     'transactions': files('broker/sim_transactions.c', 'broker/sim_txn_producer.c', 'broker/sim_txn_reader.c'),
     'shares': files('broker/sim_shares.c', 'broker/sim_share_member.c', 'broker/share_model.c') }
-  executable('mutant_' + name, sources, files('broker/mutation.c'),
+  coordinator_mutants += executable('mutant_' + name, sources, files('broker/mutation.c'),
     c_args: '-DMILLRACE_MUTANTS', link_with: [cluster_libs, broker_mutants_lib], build_by_default: false,
     dependencies: [sim_dep, processors_dep, uv_dep, jansson_dep, http_parser_dep, pcre2_dep, openssl_dep])
 endforeach
+test('coordinator_mutants', files('broker/coordinator_mutants.py'), suite: 'long', timeout: 3600,
+  priority: 1, env: ['MILLRACE_BUILD=' + meson.project_build_root()], depends: coordinator_mutants)

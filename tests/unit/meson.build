@@ -234,6 +234,9 @@ unit_test_sources = {
   'wal_damage': files('storage/wal_test.c'),
 }
 
+# These take seconds without optimization, so `tools/check quick` leaves them out.
+slow_tests = []
+
 subdir('processors/plugins')
 
 if criterion_dep.found()
@@ -248,8 +251,8 @@ if criterion_dep.found()
       c_args: ['-Wno-conversion', '-Wno-sign-compare',
         '-DMILLRACE_SOURCE="@0@"'.format(meson.project_source_root()),
         '-DPLUGINS="@0@/plugins"'.format(meson.current_build_dir() / 'processors')], build_by_default: false)
-    test(name, program, suite: 'unit', protocol: 'tap', args: ['--tap', '--jobs', '1'], timeout: 600,
-      depends: test_depends.get(name, []))
+    test(name, program, suite: name in slow_tests ? ['unit'] : ['unit', 'short'], protocol: 'tap',
+      args: ['--tap', '--jobs', '1'], timeout: 600, depends: test_depends.get(name, []))
   endforeach
 else
   warning('Criterion is missing (tools/install): no unit tests')
@@ -278,7 +281,7 @@ endforeach
 test('generate', python, args: files('protocol/test_generate.py'), suite: 'unit')
 test('apis', python, args: files('broker/test_apis.py'), suite: 'unit', depends: millrace_exe,
   env: ['MILLRACE_BUILD=' + meson.project_build_root()])
-# Exit code 77 is a skip: Kafka's definitions are not at hand.
-test('schema', python, args: files('protocol/test_schema.py'), suite: 'unit')
+# It needs Kafka's definitions of the messages, which are no part of the source.
+test('schema', python, args: files('protocol/test_schema.py'), suite: 'long')
 test('python_check', python, args: files('tools/test_python_check.py'), suite: 'tidy',
   env: ['MILLRACE_BUILD=' + meson.project_build_root()])

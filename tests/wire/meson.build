@@ -9,3 +9,6 @@ subdir('clients')
 # What Apache Kafka answered to thousands of requests, recorded by oracle/oracle.py.
 test('oracle', python, args: files('oracle/replay.py'), suite: 'wire', protocol: 'tap', env: wire_env,
   depends: wire_programs, timeout: 300, priority: 1)
+
+test('released', python, args: files('faults/released.py'), suite: 'long', protocol: 'tap', env: wire_env,
+  depends: wire_programs + installed_programs, timeout: 900, priority: 1)

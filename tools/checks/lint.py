@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
-"""lint.py BUILD_DIR BUDGET_SECONDS - clang-tidy over every C file, as .clang-tidy says.
+"""lint.py BUILD_DIR rules|analyzer - run clang-tidy over every C file of the build, as .clang-tidy says.
 
-Every file is held against the rules, which is quick; then, file by file, the analyzer follows its paths, which
-is not: when the time budget runs out, the files it has not come to count as skipped. A file that was clean
-before and whose preprocessed text has not changed since is not looked at again (stamps in BUILD_DIR/lint).
-Findings go to stdout, "PASSED FAILED SKIPPED" (files) to descriptor 3.
+`rules` checks everything but the paths through a function, in the product and its tests. `analyzer` follows these
+paths in the product, which takes several times as long. A file that was clean is not checked again while its
+preprocessed text is the same (stamps in BUILD_DIR/lint). Findings go to stdout, "PASSED FAILED 0" (files) to
+descriptor 3.
 """
 
 import concurrent.futures
@@ -15,88 +15,65 @@ import pathlib
 import shlex
 import subprocess
 import sys
-import time
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-FOLDERS = ("broker", "processors", "protocol", "storage", "tools")
-FILE_TIMEOUT_S = 180
-# A tenth of its usual steps in a function finds what it finds early, in a third of the time.
-ANALYZER = [word for option in ("-analyzer-config", "max-nodes=20000")
-            for word in ("--extra-arg=-Xclang", f"--extra-arg={option}")]
+PRODUCT = ("broker", "processors", "protocol", "storage", "tools")
+FOLDERS = {"rules": (*PRODUCT, "tests"), "analyzer": PRODUCT}
+OPTIONS = {
+    "rules": ["--checks=-clang-analyzer-*"],
+    # A tenth of its usual steps in a function finds what it finds early, in a third of the time.
+    "analyzer": [word for option in ("-analyzer-config", "max-nodes=20000")
+                 for word in ("--extra-arg=-Xclang", f"--extra-arg={option}")],
+}
 
 
-def commands(build):
-    """{source: (directory, words)}, once per file of ours."""
-    found = {}
+def commands(build: pathlib.Path, folders: tuple[str, ...]) -> dict[pathlib.Path, list[str]]:
+    """Return the compiler's command for each C file of these folders; the first, if it is compiled more often."""
+    found: dict[pathlib.Path, list[str]] = {}
     for entry in json.loads((build / "compile_commands.json").read_text()):
-        source = (pathlib.Path(entry["directory"]) / entry["file"]).resolve()
-        if source.is_relative_to(ROOT) and source.relative_to(ROOT).as_posix().startswith(FOLDERS):
-            found.setdefault(source, (entry["directory"], shlex.split(entry["command"])))
+        source = (build / entry["file"]).resolve()
+        if source.suffix == ".c" and any(source.is_relative_to(ROOT / folder) for folder in folders):
+            words = shlex.split(entry["command"])
+            found.setdefault(source, words[words[0] == "ccache":])
     return found
 
 
-def fingerprint(directory, words):
-    """Of what the compiler sees, and of the rules."""
-    words = [word for word in words if word != "-c"]
-    words[words.index("-o") + 1] = "-"
-    done = subprocess.run([*words, "-E"], cwd=directory, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
-    rules = (ROOT / ".clang-tidy").read_bytes()
-    return hashlib.sha256(done.stdout + rules).hexdigest()
+def flags(words: list[str]) -> list[str]:
+    """Return the options of a command without those that name files: they all come last."""
+    return words[1:words.index("-MD")]
 
 
-def tidy(build, source, timeout, *options):
-    """What it finds; empty: clean. None: out of time."""
-    try:
-        done = subprocess.run(["clang-tidy-14", "--quiet", "-p", str(build), *options, str(source)], cwd=ROOT,
-                              stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, timeout=timeout)
-    except subprocess.TimeoutExpired:
-        return None
-    return done.stdout.decode(errors="replace").replace(f"{ROOT}/", "") if done.returncode else ""
+def fingerprint(build: pathlib.Path, source: pathlib.Path, words: list[str]) -> str:
+    """Return a hash of what the compiler sees, and of the rules. Comments count, since they can turn a rule off."""
+    text = subprocess.run([words[0], *flags(words), "-E", source], cwd=build, capture_output=True).stdout
+    files = [source, ROOT / ".clang-tidy", ROOT / "tests" / ".clang-tidy"]
+    return hashlib.sha256(text + b"".join(file.read_bytes() for file in files)).hexdigest()
 
 
-def rules(build, source):
-    return tidy(build, source, FILE_TIMEOUT_S, "--checks=-clang-analyzer-*")
+def findings(build: pathlib.Path, kind: str, source: pathlib.Path, words: list[str]) -> str:
+    stamp = build / "lint" / kind / source.relative_to(ROOT)
+    present = fingerprint(build, source, words)
+    if stamp.is_file() and stamp.read_text() == present:
+        return ""
+    done = subprocess.run(["clang-tidy-14", "--quiet", *OPTIONS[kind], source, "--", *flags(words)], cwd=build,
+                          capture_output=True)
+    if done.returncode:
+        text = (done.stdout or done.stderr).decode(errors="replace")
+        return text.replace(f"{ROOT}/", "") or f"{source}: clang-tidy ended with {done.returncode}"
+    stamp.parent.mkdir(parents=True, exist_ok=True)
+    stamp.write_text(present)
+    return ""
 
 
-def analyze(build, source, directory, words, deadline):
-    """(state, text)"""
-    stamp = build / "lint" / (source.relative_to(ROOT).as_posix().replace("/", "__") + ".ok")
-    print_of_now = fingerprint(directory, words)
-    if stamp.is_file() and stamp.read_text() == print_of_now:
-        return "passed", ""
-    left = deadline - time.monotonic()
-    text = tidy(build, source, min(FILE_TIMEOUT_S, left + 5), *ANALYZER) if left > 0 else None
-    if text is None:
-        return "skipped", ""
-    if text:
-        return "failed", text
-    stamp.parent.mkdir(exist_ok=True)
-    stamp.write_text(print_of_now)
-    return "passed", ""
-
-
-def main():
-    build, budget_s = pathlib.Path(sys.argv[1]).resolve(), float(sys.argv[2])
-    deadline = time.monotonic() + budget_s
-    totals = {"passed": 0, "failed": 0, "skipped": 0}
-    files = commands(build)
-    with concurrent.futures.ThreadPoolExecutor(max_workers=2) as pool:
-        looked = dict(zip(sorted(files), pool.map(lambda source: rules(build, source), sorted(files))))
-        for source, text in looked.items():
-            if text != "":
-                totals["failed"] += 1
-                print(text or f"{source}: clang-tidy did not end in {FILE_TIMEOUT_S} s")
-        running = [pool.submit(analyze, build, source, *files[source], deadline)
-                   for source in sorted(files) if looked[source] == ""]
-        for job in concurrent.futures.as_completed(running):
-            state, text = job.result()
-            totals[state] += 1
-            if text:
-                print(text)
-    if totals["skipped"]:
-        print(f"SKIP lint: {totals['skipped']} files keep the rules, but the analyzer's {budget_s:.0f} s "
-              "(LINT_BUDGET_S) were over; the next run goes on where this one stopped")
-    os.write(3, f"{totals['passed']} {totals['failed']} {totals['skipped']}\n".encode())
+def main() -> None:
+    build, kind = pathlib.Path(sys.argv[1]).resolve(), sys.argv[2]
+    files = commands(build, FOLDERS[kind])
+    with concurrent.futures.ThreadPoolExecutor(max_workers=len(os.sched_getaffinity(0))) as pool:
+        found = [text for text in pool.map(lambda source: findings(build, kind, source, files[source]), sorted(files))
+                 if text]
+    for text in found:
+        print(text)
+    os.write(3, f"{len(files) - len(found)} {len(found)} 0\n".encode())
 
 
 if __name__ == "__main__":

@@ -1,19 +1,41 @@
 #!/usr/bin/env python3
-"""test_targets.py BUILD_DIR SUITE... - print the targets that ninja must build for the tests of these suites."""
+"""Choose the tests of a build, and print their names or the targets that ninja must build for them."""
 
+import argparse
 import json
 import pathlib
-import sys
+import typing
+
+UNIT = pathlib.Path(__file__).resolve().parents[2] / "tests" / "unit"
+
+
+def tests_folder(target: dict[str, typing.Any], folder: str) -> bool:
+    """Return whether a target is a unit test of this folder of the product. Unit tests mirror the folders."""
+    sources = (pathlib.Path(name) for part in target["target_sources"] for name in part.get("sources", []))
+    return any(source.name.startswith("test_") and source.is_relative_to(UNIT / folder) for source in sources)
 
 
 def main() -> None:
-    build, suites = pathlib.Path(sys.argv[1]).resolve(), set(sys.argv[2:])
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("what", choices=["names", "targets"])
+    parser.add_argument("build", type=pathlib.Path)
+    parser.add_argument("suites", help="separated by spaces; a test in a suite that is written as !SUITE is left out")
+    parser.add_argument("folder", nargs="?", default="", help="only the unit tests of this folder")
+    arguments = parser.parse_args()
+    build = arguments.build.resolve()
+    wanted = set(arguments.suites.split())
     info = build / "meson-info"
-    tests = json.loads((info / "intro-tests.json").read_text())
-    needed = {target for test in tests if suites & {suite.partition(":")[2] for suite in test["suite"]}
-              for target in test["depends"]}
-    for target in json.loads((info / "intro-targets.json").read_text()):
-        if target["id"] in needed:
+    targets = {target["id"]: target for target in json.loads((info / "intro-targets.json").read_text())}
+    for test in json.loads((info / "intro-tests.json").read_text()):
+        suites = {suite.partition(":")[2] for suite in test["suite"]}
+        needed = [targets[name] for name in test["depends"]]
+        if not suites & wanted or any(f"!{suite}" in wanted for suite in suites):
+            continue
+        if arguments.folder and not any(tests_folder(target, arguments.folder) for target in needed):
+            continue
+        if arguments.what == "names":
+            print(test["name"])
+        for target in needed if arguments.what == "targets" else []:
             print(*(pathlib.Path(name).relative_to(build) for name in target["filename"]), sep="\n")
 
 

@@ -3,6 +3,9 @@
 
 #include <errno.h>
 #include <pthread.h>
+#include <signal.h>
+#include <stdio.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "processors/plugin/module.h"
@@ -267,13 +270,26 @@ TEST(worker_process, can_be_killed_in_an_endless_loop)
     end(world);
 }
 
+/* Stop the only child of this process, and wait until it has stopped. */
+static void stop_child(void)
+{
+    char text[32];
+    siginfo_t info;
+    FILE *children = fopen("/proc/thread-self/children", "r");
+    cr_assert(children && fgets(text, sizeof(text), children));
+    (void)fclose(children);
+    pid_t child = (pid_t)strtol(text, NULL, 10);
+    cr_assert(child > 0 && kill(child, SIGSTOP) == 0);
+    cr_assert_eq(waitid(P_PID, child, &info, WSTOPPED | WNOWAIT), 0);
+}
+
 TEST(worker_process, is_killed_if_it_hangs_outside_of_callbacks)
 {
     struct world *world = begin("trial", NULL, 0);
-    produce(world, 0, "stop");
+    produce(world, 0, "first");
     world_start(world);
     cr_assert_eq(world_step(world, 1), TASK_SEALED, "%s", world->task->reason);
-    (void)usleep(200000);
+    stop_child();
     produce(world, 0, "next");
     cr_assert_eq(world_step(world, 1), TASK_LOST);
     cr_assert_str_eq(world->task->reason, "its worker process hangs outside of a callback");

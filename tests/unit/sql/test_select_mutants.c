@@ -10,6 +10,7 @@
 #include "processors/sql/language/bind.h"
 #include "processors/sql/language/parse.h"
 #include "protocol/base/mem.h"
+#include "tests/level.h"
 #include "tests/sim/machine/seeds.h"
 #include "tests/unit/sql/select_grammar.h"
 
@@ -196,5 +197,5 @@ int main(int argc, char **argv)
     struct totals totals = { 0 };
     struct seeds seeds = { 1, 10, 1000, "mutants", 1, run, happened, print_totals, NULL, &totals };
     int r = seeds_run(&seeds, argc, argv);
-    return r ? r : check_long_texts();
+    return r || !level_is_long() ? r : check_long_texts();
 }

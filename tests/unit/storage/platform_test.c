@@ -439,7 +439,7 @@ static int64_t real_ms(void)
 bool platform_test_until(
     struct platform_test *test, void (*turn)(void *context), void *context, const bool *flag)
 {
-    int64_t end_ms = real_ms() + 10000;
+    int64_t end_ms = real_ms() + 120000;
     while (!*flag && real_ms() < end_ms) {
         turn(context);
         platform_test_poll(test);

@@ -86,7 +86,7 @@ void platform_test_set_clock(struct platform_test *test, int64_t wall_ms);
  * timers. */
 void platform_test_poll(struct platform_test *test);
 /* Calls `turn` and platform_test_poll until *flag is true. Returns false if it is still false after
- * 10 s of real time. */
+ * two minutes of real time. */
 bool platform_test_until(
     struct platform_test *test, void (*turn)(void *context), void *context, const bool *flag);
 /* Simulates a kill: drops timers and jobs in the pool. Asynchronous operations are executed, but

@@ -384,8 +384,7 @@ TEST(wal, interval_syncs_depend_on_time_and_on_bytes)
             wal_start_io(test->wal);
         wal_release(test->wal, wal_written(test->wal));
         cr_assert_lt(wal_written(test->wal) - from, 3 * test->config.interval_bytes);
-        if (test->sim.now_ns > began + 40 * CLOCK_NS_PER_MS)
-            cr_skip_test("the writes took longer than the interval");
+        cr_assert_lt(test->sim.now_ns, began + 40 * CLOCK_NS_PER_MS, "within the interval");
     }
     wal_test_destroy(test);
 }

@@ -57,20 +57,6 @@ static int open_file(const char *path, int flags)
     return close(fd);
 }
 
-static void *stop_process(void *context)
-{
-    (void)usleep(50000);
-    (void)raise(SIGSTOP);
-    return context;
-}
-
-/* Stop the process a short time after the callback. */
-static int stop_later(void)
-{
-    pthread_t id;
-    return pthread_create(&id, NULL, stop_process, NULL) ? -1 : pthread_detach(id);
-}
-
 static volatile int forever = 1;
 
 /* Execute a command. Returns 0 or an errno. */
@@ -91,8 +77,6 @@ static int execute(mr_buf value)
         r = eat();
     else if (is(value, "thread"))
         r = run_thread();
-    else if (is(value, "stop"))
-        r = stop_later();
     else if (is(value, "read"))
         r = open_file("/proc/self/maps", O_RDONLY);
     else if (is(value, "list"))
