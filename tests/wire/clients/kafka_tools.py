@@ -3,6 +3,8 @@
 Without the jars (jvm.py) all is skipped. One JVM at a time, but for the test that needs members.
 """
 
+import ctypes
+import functools
 import json
 import os
 import pathlib
@@ -22,6 +24,7 @@ import messages
 
 SETTINGS = {"node.id": 1, "group.initial.rebalance.delay.ms": 0}
 OFFSET_COMMIT = 1
+INTERNAL_PARTITIONS = 50
 _shared = None
 
 
@@ -112,9 +115,21 @@ def test_consumer_group_command_with_members():
     assert member.end() == 0
 
 
-def internal_rows(words):
-    """[(key, value)] of what Kafka's console consumer prints."""
-    said = harness.run(words, timeout_s=90, check=False).stdout.decode()
+def partition_of(name):
+    """Return the partition of an internal topic that has the records of a group or transactional id."""
+    code = functools.reduce(lambda code, character: code * 31 + ord(character), name, 0)  # Java's String.hashCode
+    return abs(ctypes.c_int32(code).value) % INTERNAL_PARTITIONS
+
+
+def internal_rows(formatter, name, topic="__consumer_offsets"):
+    """Return [(key, value)] as Kafka's console consumer prints the partition of a group or transactional id.
+
+    The consumer ends after the records that kcat has counted. With --timeout-ms a slow one would end too early.
+    """
+    count = len(kcat_view(partition_of(name), topic))
+    assert count, f"{topic} has no records in the partition of {name}"
+    said = tool("consumer.ConsoleConsumer", "--topic", topic, "--partition", str(partition_of(name)), "--offset",
+                "earliest", "--max-messages", str(count), "--formatter", formatter)
     found, at = [], said.find("{")
     while at >= 0:
         row, length = json.JSONDecoder().raw_decode(said[at:])
@@ -123,29 +138,24 @@ def internal_rows(words):
     return found
 
 
-def internal_words(formatter, topic="__consumer_offsets"):
-    return tool_words("consumer.ConsoleConsumer", "--topic", topic, "--from-beginning", "--timeout-ms", "4000",
-                      "--formatter", formatter)
-
-
-def internal_records(formatter, topic="__consumer_offsets"):
-    """{key as JSON: value} of the whole topic."""
-    rows = internal_rows(internal_words(f"org.apache.kafka.tools.consumer.{formatter}", topic))
+def internal_records(formatter, name, topic="__consumer_offsets"):
+    """{key as JSON: value} of the partition of a group or transactional id."""
+    rows = internal_rows(f"org.apache.kafka.tools.consumer.{formatter}", name, topic)
     return {json.dumps(key["data"], sort_keys=True): value for key, value in rows}
 
 
 def group_records(group):
     """{(type, member): value}, the newest of each, of one group in __consumer_offsets; member "": the group."""
-    words = internal_words("GroupRecords")  # a class of java/
+    rows = internal_rows("GroupRecords", group)  # a class of java/
     return {(key["type"], key["data"].get("memberId", "")): value and value["data"]
-            for key, value in internal_rows(words) if group in (key["data"].get("groupId"), key["data"].get("group"))
+            for key, value in rows if group in (key["data"].get("groupId"), key["data"].get("group"))
             and key["type"] != OFFSET_COMMIT}
 
 
 def view_ends(topic="__consumer_offsets"):
     """{partition: end offset}"""
     words = ["kcat", "-b", broker().bootstrap, "-Q"]
-    for partition in range(50):
+    for partition in range(INTERNAL_PARTITIONS):
         words += ["-t", f"{topic}:{partition}:-1"]
     said = harness.run(words).stdout.decode()
     found = {int(row[0]): int(row[1]) for row in re.findall(r"\[(\d+)\] offset (-?\d+)", said)}
@@ -153,8 +163,8 @@ def view_ends(topic="__consumer_offsets"):
     return found
 
 
-def kcat_view(partition=None):
-    words = ["kcat", "-C", "-b", broker().bootstrap, "-t", "__consumer_offsets", "-o", "beginning", "-e", "-q", "-f",
+def kcat_view(partition=None, topic="__consumer_offsets"):
+    words = ["kcat", "-C", "-b", broker().bootstrap, "-t", topic, "-o", "beginning", "-e", "-q", "-f",
              "%p %o %K %S\n", *(["-p", str(partition)] if partition is not None else [])]
     return [tuple(map(int, line.split())) for line in harness.run(words).stdout.decode().splitlines()]
 
@@ -174,7 +184,7 @@ def test_internal_topics():
     consumers.wait_shared(broker(), reader, [2])
 
     def stored():
-        rows = internal_records("OffsetsMessageFormatter")
+        rows = internal_records("OffsetsMessageFormatter", group)
         found = {}
         for key, value in rows.items():
             key = json.loads(key)
@@ -184,7 +194,7 @@ def test_internal_topics():
         return found
     told = {place: row[0] for place, row in offsets_of(group).items()}
     assert len(told) == 2 and stored() == told, (told, stored())
-    value = internal_records("GroupMetadataMessageFormatter")[json.dumps({"group": reader})]
+    value = internal_records("GroupMetadataMessageFormatter", reader)[json.dumps({"group": reader})]
     assert value["data"]["protocolType"] == "consumer" and value["data"]["protocol"] == "range", value
     assert [row["clientId"] for row in value["data"]["members"]] == ["who"], value
     assert value["data"]["members"][0]["memberId"] == value["data"]["leader"], value
@@ -199,7 +209,7 @@ def test_internal_topics():
         assert after == view, (view, after)
         assert grown == ends, (ends, grown)
     assert f"('{group}') was successful" in tool(*command, "--delete")
-    gone = {key: value for key, value in internal_records("OffsetsMessageFormatter").items()
+    gone = {key: value for key, value in internal_records("OffsetsMessageFormatter", group).items()
             if json.loads(key)["group"] == group}
     assert len(gone) == 2 and not any(gone.values()), gone
     ends = view_ends()
@@ -240,8 +250,8 @@ def test_internal_topics_of_newer_groups():
     assert [(row["topicId"], row["partitions"]) for row in owned] == [(topic_id, [0, 1])], rows
     assert owned[0]["assignmentEpochs"] == [epoch, epoch] and not rows[8, member]["partitionsPendingRevocation"], rows
 
-    words = internal_words("org.apache.kafka.tools.consumer.ShareGroupMessageFormatter")
-    rows = {(key["type"], key["data"].get("memberId", "")): value["data"] for key, value in internal_rows(words)
+    read = internal_rows("org.apache.kafka.tools.consumer.ShareGroupMessageFormatter", queue)
+    rows = {(key["type"], key["data"].get("memberId", "")): value["data"] for key, value in read
             if key["data"]["groupId"] == queue}
     member = next(member for type, member in rows if member)
     assert set(rows) == {(11, ""), (12, ""), (15, ""), (10, member), (13, member), (14, member)}, rows
@@ -270,7 +280,7 @@ def test_transaction_state():
     said = tool("ProducerPerformance", "--topic", topic, "--num-records", "20", "--record-size", "10", "--throughput",
                 "-1", "--transactional-id", name, "--transaction-duration-ms", "10000")
     assert "20 records sent" in said, said
-    value = internal_records("TransactionLogMessageFormatter",
+    value = internal_records("TransactionLogMessageFormatter", name,
                              "__transaction_state")[json.dumps({"transactionalId": name})]
     told = table(tool("TransactionsCommand", "describe", "--transactional-id", name), "CoordinatorId")[0]
     assert str(value["data"]["producerId"]) == told["ProducerId"], (value, told)
@@ -537,4 +547,4 @@ def test_end_to_end_latency():
 
 
 if __name__ == "__main__":
-    harness.main(globals())
+    harness.main(globals(), jvm.long_only)

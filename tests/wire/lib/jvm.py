@@ -31,6 +31,11 @@ NO_LIBS = "KAFKA_LIBS names no directory with Apache Kafka's jars (tools/install
 _start = None
 
 
+def long_only(case):
+    """Mark a test that starts JVMs: it runs at the long level, and not beside a sanitizer."""
+    return harness.long_only(harness.unsanitized(case))
+
+
 def _key(jars, sources):
     """What is made from: other jars, programs or another JVM give another key."""
     java = pathlib.Path(shutil.which("java")).resolve()
@@ -80,8 +85,6 @@ def _prepare():
 def command(name, *words):
     """A class of Kafka's jars with its words."""
     global _start
-    if not LIBS and harness.is_sanitized():
-        raise harness.Skip("a JVM beside a sanitizer takes long; with KAFKA_LIBS it runs")
     if not shutil.which("java"):
         raise harness.Skip("no java on this machine")
     if not LIBS or not glob.glob(f"{LIBS}/kafka-tools-*.jar"):
