@@ -13,6 +13,7 @@ to stop and start, with the idle processor and with all others.
 
 import argparse
 import gc
+import os
 import pathlib
 import socket
 import statistics
@@ -123,7 +124,7 @@ def restart_times(broker, rounds):
 
 
 def warn_if_busy(when):
-    if harness.is_busy():
+    if os.getloadavg()[0] > 1.5 * os.cpu_count():
         print(f"{when}: other programs keep the processors busy, which hides the effect of the processor. "
               "The ratios are too low.")
 

@@ -116,6 +116,7 @@ def test_rules_with_wrong_members():
         assert acls(broker, "list") == made
 
 
+@jvm.long_only
 def test_kafka_acls():
     """Kafka's own command, as the super user and as a user without rights."""
     words = jvm.command("org.apache.kafka.tools.AclCommand")

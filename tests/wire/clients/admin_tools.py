@@ -141,4 +141,4 @@ def test_api_versions():
 
 
 if __name__ == "__main__":
-    harness.main(globals())
+    harness.main(globals(), jvm.long_only)

@@ -79,6 +79,8 @@ def test_both_consumes_its_own_records() -> None:
         assert 0 < result["end_to_end_ms"]["p50"] <= result["end_to_end_ms"]["max"] <= result["seconds"] * 1000
 
 
+@harness.long_only
+@harness.unsanitized
 def test_keeps_the_rate_and_leaves_out_the_warm_up() -> None:
     broker, topic = harness.shared_broker(), harness.unique()
     result = bench(f"-t {topic} -r 500 --batch-size 0 --connections 3 --warm-up 1 -d 2 --broker-pid {broker.pid}")
@@ -89,6 +91,8 @@ def test_keeps_the_rate_and_leaves_out_the_warm_up() -> None:
     assert 0 < result["broker_cpu"]["seconds"] <= broker.cpu_seconds() + 0.02
 
 
+@harness.long_only
+@harness.unsanitized
 def test_a_stopped_broker_shows_in_the_latency() -> None:
     """A thousand records are due during the pause. Only one of them can be sent, so a client that measures from the
     time of sending would see a single slow record."""
@@ -115,7 +119,7 @@ def test_errors_of_the_broker_are_counted() -> None:
     assert result["errors"] == [{"code": 10, "name": "MESSAGE_TOO_LARGE", "count": 3}]
     assert result["produced"]["records"] == 0 and not result["complete"] and "MESSAGE_TOO_LARGE" in err
     assert "MESSAGE_TOO_LARGE" in failure("-c max.message.bytes=5000", 1)[0]
-    assert failure("-c max.message.bytes=5000 --acks 0 -n 1000 --timeout 1", 1)[1]
+    assert failure(f"-c max.message.bytes=5000 --acks 0 -n 1000 --timeout {harness.EXPIRES_S}", 1)[1]
     assert "INVALID_CONFIG" in failure("-c retention.ms=soon", 1)[1]
     assert "UNKNOWN_TOPIC_OR_PARTITION" in failure("consume -t missing", 1)[1]
     assert "ended during the warm-up" in failure("-n 1 --warm-up 100", 1)[1]
@@ -159,9 +163,10 @@ def test_an_interrupt_deletes_the_temporary_topic() -> None:
 
 
 def test_a_lost_broker_fails() -> None:
-    for number, code, text in ((signal.SIGSTOP, 3, b"did not answer within 2 s"), (signal.SIGKILL, 1, b"closed")):
+    silent = b"did not answer within %d s" % harness.EXPIRES_S
+    for number, code, text in ((signal.SIGSTOP, 3, silent), (signal.SIGKILL, 1, b"closed")):
         with harness.Broker() as broker:
-            process = start("-r 100 --batch-size 0 -d 600 --timeout 2", broker)
+            process = start(f"-r 100 --batch-size 0 -d 600 --timeout {harness.EXPIRES_S}", broker)
             os.kill(broker.pid, number)
             err = process.communicate(timeout=60)[1]
             assert process.returncode == code and text in err and b"cannot delete" in err, err
@@ -271,7 +276,7 @@ def test_raises_the_limit_of_open_files() -> None:
 def test_shows_a_live_line_and_tables() -> None:
     ours, theirs = pty.openpty()
     process = harness.spawn([harness.MILLRACE, "bench", "both", "-b", harness.shared_broker().bootstrap, "-r", "1000",
-                             "-d", "1"], stdout=subprocess.PIPE, stderr=theirs)
+                             "-n", "1024"], stdout=subprocess.PIPE, stderr=theirs)
     rows = [line.split() for line in process.communicate(timeout=60)[0].decode().splitlines()]
     assert b"records/s" in os.read(ours, 4096)
     assert [row[:2] for row in rows if row[:1] in (["produced"], ["consumed"])] == [["produced", "1024"],

@@ -8,7 +8,6 @@ import pathlib
 import signal
 import subprocess
 import sys
-import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 import harness
@@ -344,10 +343,9 @@ def test_count_partition_and_format():
 
 def test_an_empty_topic_ends_at_once():
     name = topic(4)
-    began = time.monotonic()
-    assert text("consume", name) == ""
-    assert text("consume", name, "--count-only") == "0 0\n"
-    assert time.monotonic() - began < harness.AT_ONCE_S
+    with harness.time_limit(harness.AT_ONCE_S):
+        assert text("consume", name) == ""
+        assert text("consume", name, "--count-only") == "0 0\n"
 
 
 def test_the_end_is_where_it_was_at_the_start():
@@ -355,12 +353,13 @@ def test_the_end_is_where_it_was_at_the_start():
     name = topic()
     produce(name, "x\n" * 1000)
     writer = started("produce", name, "-q")
-    stop = time.monotonic() + 3
     reader = started("consume", name, "--count-only")
-    while reader.poll() is None and time.monotonic() < stop:
+
+    def write_more():
         writer.stdin.write(b"more\n" * 100)
         writer.stdin.flush()
-        time.sleep(0.01)
+        return reader.poll() is not None
+    harness.wait_until(write_more, what="the end of the reader", every_s=0.01)
     code, out, _ = ended(reader)
     harness.kill(writer)
     assert code == 0 and 1000 <= int(out.split()[0]), out
@@ -404,7 +403,7 @@ def test_commands_notice_that_the_broker_has_gone():
     with harness.Broker() as broker:
         harness.millrace("topics", "create", "t", broker=broker)
         reader = started("consume", "t", "--follow", broker=broker)
-        writers = [started("produce", "t", *words, broker=broker) for words in [["--timeout", "2"], []]]
+        writers = [started("produce", "t", *words, broker=broker) for words in [["--timeout", harness.EXPIRES_S], []]]
         for writer in writers:
             writer.stdin.write(b"one\n")
             writer.stdin.flush()
@@ -413,9 +412,8 @@ def test_commands_notice_that_the_broker_has_gone():
         for writer in writers:
             writer.stdin.write(b"two\n")
             writer.stdin.flush()
-        began = time.monotonic()
-        code = writers[0].wait(harness.WAIT_S)
-        assert code == 3 and time.monotonic() - began < harness.AT_ONCE_S, code
+        with harness.time_limit(harness.AT_ONCE_S):
+            assert writers[0].wait(harness.WAIT_S) == 3
         assert b"1 not delivered" in writers[0].stderr.read()
         assert b"waiting for " + broker.bootstrap.encode() in reader.stderr.readline()
         broker.start()

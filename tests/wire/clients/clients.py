@@ -21,6 +21,7 @@ from java_tools import broker, performance, table, tool
 
 # ---- Java ----------------------------------------------------------------------------------------
 
+@jvm.long_only
 def test_java_topic_command():
     topic = harness.unique("java")
     assert f"Created topic {topic}." in tool("TopicCommand", "--create", "--topic", topic, "--partitions", "3",
@@ -40,6 +41,7 @@ def test_java_topic_command():
                        what="the deletion")
 
 
+@jvm.long_only
 def test_java_codecs_and_offsets():
     """ProducerPerformance with each codec; its codec lies on disk; ConsumerPerformance reads all of it."""
     name, group, count = harness.unique("perf"), harness.unique("group"), 5000
@@ -61,6 +63,7 @@ def test_java_codecs_and_offsets():
         assert (row["CURRENT-OFFSET"], row["LOG-END-OFFSET"], row["LAG"]) == (str(count), str(count), "0"), row
 
 
+@jvm.long_only
 def test_java_verifiable_producer():
     topic = harness.unique("verifiable")
     out = tool("VerifiableProducer", "--topic", topic, "--max-messages", "200", "--throughput", "-1", "--acks", "-1")
@@ -73,6 +76,7 @@ def test_java_verifiable_producer():
     assert read == sent, f"{read[:5]} for {sent[:5]}"
 
 
+@jvm.long_only
 def test_java_and_kcat_in_one_group():
     topic, group = consumers.make_topic(broker(), 4), harness.unique("mixed")
     java = consumers.Client(broker(), jvm.tool(

@@ -1,11 +1,8 @@
 #!/usr/bin/env python3
 """How `process run -b` reads its topics: over its own connections, and with librdkafka where they can't be used."""
 
-import datetime
 import functools
-import json
 import pathlib
-import re
 import signal
 import socket
 import struct
@@ -19,7 +16,8 @@ import batches
 import harness
 import logins
 import probe
-from cluster_runner import AT_ONCE, DIRECTORY, EXAMPLES, WAIT_S, Copy, Job, counted, counting, keys, plugin
+from cluster_runner import (AT_ONCE, DIRECTORY, WAIT_S, Copy, Job, assert_one_window_of_two_posts, before_a_silence,
+                            counted, counting, keys, one_post, plugin)
 from two_brokers import TwoBrokers
 
 TRANSACTIONAL = 0x10
@@ -161,11 +159,8 @@ def test_the_start_waits_for_a_broker_that_does_not_know_a_new_topic_yet():
         assert not known and "there is no topic" not in copy.log()
 
 
-def test_an_old_empty_response_is_no_proof_of_a_silence():
-    """The task does not fetch while it waits for a commit, for example. Here its process stands still."""
-    job = Job(EXAMPLES / "hashtags.so", {"posts": 1}, "trending", pair(),
-              ["idle.ms=500", "window.hop.size.ms=500", "window.hop.step.ms=500", "window.hop.grace.ms=0"])
-    post = {"value": json.dumps({"text": "#rain"}), "timestamp": int(time.time()) * 1000}
+def old_empty_response(idle_ms):
+    job, post = one_post(pair(), idle_ms)
     empty, stopped = threading.Event(), threading.Event()
 
     def hold(_, topic, partition):
@@ -173,21 +168,24 @@ def test_an_old_empty_response_is_no_proof_of_a_silence():
             empty.set()
             stopped.wait()
     job.broker.on_fetch = hold
-    job.produce("posts", [post])
-    with Copy(job) as copy:
+    with Copy(job, "-X", "session.timeout.ms=120000") as copy:
         assert empty.wait(WAIT_S)
-        began = datetime.datetime.fromisoformat(copy.wait_for(r"(\S+)Z .*task 0 runs")[1] + "+00:00")
-        if time.time() - began.timestamp() > 0.5:
+        if copy.seconds_since("task 0 runs") * 1000 > idle_ms:
             stopped.set()
-            raise harness.Skip("the first response was so slow that there may have been a real silence")
+            return False
         harness.wait_until(lambda: [row for row in job.offsets() if row["lag"] == 0], WAIT_S, "a commit")
         copy.process.send_signal(signal.SIGSTOP)
         job.produce("posts", [post])
         stopped.set()
-        time.sleep(0.7)
+        time.sleep(idle_ms / 1000 + 0.7)  # a silence would close the window now
         copy.process.send_signal(signal.SIGCONT)
-        rows = job.results(1)
-        assert len(rows) == 1 and re.search(r'"count":\s*2', rows[0]), rows
+        assert_one_window_of_two_posts(job)
+    return True
+
+
+def test_an_old_empty_response_is_no_proof_of_a_silence():
+    """The task does not fetch while it waits for a commit, for example. Here its process stands still."""
+    before_a_silence(old_empty_response)
 
 
 def spoil(job, *faults):

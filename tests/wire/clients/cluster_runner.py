@@ -5,6 +5,7 @@ With WIRE_BOOTSTRAP=HOST:PORT the tests use another cluster, which should have g
 """
 
 import collections
+import datetime
 import functools
 import json
 import os
@@ -55,6 +56,11 @@ class Copy:
             return harness.wait_until(lambda: re.search(pattern, self.log()), WAIT_S, pattern)
         except harness.Failed as problem:
             raise harness.Failed(f"{problem}\n{self.log()}") from None
+
+    def seconds_since(self, pattern):
+        """Return the age of the first line of the log that has the pattern."""
+        written = datetime.datetime.fromisoformat(self.wait_for(rf"(\S+)Z .*{pattern}")[1] + "+00:00")
+        return time.time() - written.timestamp()
 
     def ends(self, code):
         assert self.process.wait(WAIT_S) == code, (self.process.returncode, self.log())
@@ -257,23 +263,46 @@ def test_global_tables_and_dead_letters():
         assert len(dead) == 1 and "the order has no customer" in json.dumps(dead[0]["headers"]), dead
 
 
-def test_a_silence_closes_windows_but_an_outage_does_not():
+def before_a_silence(scenario):
+    """Run scenario(idle_ms). It returns False if idle.ms had passed before its fault, and then gets a longer time."""
+    assert any(scenario(idle_ms) for idle_ms in (500, 2000, 8000, 32000)), "the task was idle before each fault"
+
+
+def one_post(broker, idle_ms):
+    """Return a job with short windows, and the post that is in its input."""
+    job = Job(EXAMPLES / "hashtags.so", {"posts": 1}, "trending", broker,
+              [f"idle.ms={idle_ms}", "window.hop.size.ms=500", "window.hop.step.ms=500", "window.hop.grace.ms=0"])
+    post = {"value": json.dumps({"text": "#rain"}), "timestamp": int(time.time()) * 1000}
+    job.produce("posts", [post])
+    return job, post
+
+
+def assert_one_window_of_two_posts(job):
+    rows = job.results(1)
+    assert len(rows) == 1 and re.search(r'"count":\s*2', rows[0]), rows
+
+
+def outage(idle_ms):
     with harness.Broker(AT_ONCE) as broker:
-        job = Job(EXAMPLES / "hashtags.so", {"posts": 1}, "trending", broker,
-                  ["idle.ms=1500", "window.hop.size.ms=1000", "window.hop.step.ms=1000", "window.hop.grace.ms=0"])
-        post = {"value": json.dumps({"text": "#rain"}), "timestamp": int(time.time()) * 1000}
-        job.produce("posts", [post])
+        job, post = one_post(broker, idle_ms)
         with Copy(job) as copy:
             copy.wait_for("task 0 runs")
             harness.wait_until(lambda: [row for row in job.offsets() if row["lag"] == 0], what="a commit")
             broker.kill9()
-            time.sleep(3)
+            if copy.seconds_since("task 0 runs") * 1000 > idle_ms:
+                harness.kill(copy.process)
+                return False
+            time.sleep(idle_ms / 1000 + 1.5)  # a silence would close the window now
             copy.process.send_signal(signal.SIGSTOP)  # a producer can be faster than the reconnection
             broker.start()
             job.produce("posts", [post])
             copy.process.send_signal(signal.SIGCONT)
-            rows = job.results(1)
-            assert len(rows) == 1 and re.search(r'"count":\s*2', rows[0]), rows
+            assert_one_window_of_two_posts(job)
+    return True
+
+
+def test_a_silence_closes_windows_but_an_outage_does_not():
+    before_a_silence(outage)
 
 
 def test_a_service_manager_gets_messages_metrics_and_exit_codes():
@@ -292,10 +321,9 @@ def test_a_service_manager_gets_messages_metrics_and_exit_codes():
                     for name, value in re.findall(r"millrace_processor_(\w+)\{.*\} (\d+)", response.read().decode()):
                         found[name] += int(value)
                 return found
-            harness.wait_until(lambda: sums()["records_total"] == 30, what="30 records in the metrics")
-            found = sums()
-            assert (found["state"], found["emitted_total"], found["lag"]) == (2, 30, 0), found
-            assert found["commits_total"], found
+            names = ("records_total", "state", "emitted_total", "lag")
+            harness.wait_until(lambda: [sums()[name] for name in names] == [30, 2, 30, 0], what="the metrics")
+            assert sums()["commits_total"], sums()
         assert manager.recv(100) == b"STOPPING=1"
 
 

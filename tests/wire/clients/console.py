@@ -176,7 +176,7 @@ def test_a_taken_port_is_an_error() -> None:
 
 def test_a_broker_that_is_down() -> None:
     with harness.Broker() as broker, Console(broker, "--timeout", "1") as one:
-        assert one.get("/api/topics")["topics"] == []
+        harness.wait_until(lambda: one.ask("/api/topics")[1].get("topics") == [], what="the first response")
         broker.kill9()
         for path in ("cluster", "topics/t", "groups", "groups/g", "records?topic=t", "follow?topic=t"):
             status, found, _ = one.ask(f"/api/{path}")
@@ -642,11 +642,9 @@ def test_many_topics_are_listed_quickly() -> None:
     create(*names)
     with Console(harness.shared_broker()) as one:
         one.get("/api/cluster")  # connects
-        began = time.monotonic()
-        rows = one.get("/api/topics")["topics"]
-        seconds = time.monotonic() - began
+        with harness.time_limit(2):
+            rows = one.get("/api/topics")["topics"]
     assert set(names) <= {row["name"] for row in rows if row["records"] == 0}
-    assert seconds < 2 or harness.is_busy() or harness.is_sanitized(), seconds
 
 
 if __name__ == "__main__":

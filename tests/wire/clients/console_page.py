@@ -17,6 +17,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 import harness
 from console import Console
 
+sys.path.append("/usr/lib/python3/dist-packages")  # Debian's Selenium, also for a Python that was installed by hand
 try:
     from selenium import webdriver
     from selenium.webdriver.chrome.service import Service
@@ -67,13 +68,13 @@ class Page:
 
     def wait(self, text, selector="body"):
         """Wait until the first element of the selector shows a text."""
-        harness.wait_until(lambda: text in self.text(selector), harness.AT_ONCE_S, f"'{text}' in {selector}")
+        harness.wait_until(lambda: text in self.text(selector), what=f"'{text}' in {selector}")
 
     def texts(self, selector):
         return self.js("return [...document.querySelectorAll(arguments[0])].map((e) => e.textContent)", selector)
 
     def wait_texts(self, selector, texts):
-        harness.wait_until(lambda: self.texts(selector) == texts, harness.AT_ONCE_S, f"{texts} in {selector}")
+        harness.wait_until(lambda: self.texts(selector) == texts, what=f"{texts} in {selector}")
 
     def press(self, *keys):
         for key in keys:

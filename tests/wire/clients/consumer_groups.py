@@ -78,6 +78,7 @@ def values(first, count=200):
     return [str(number) for number in range(first, first + count)]
 
 
+@jvm.long_only
 def test_java_consumers_share_a_topic_and_go_on_after_a_kill():
     topic, group = consumers.make_topic(broker(), PARTITIONS), harness.unique("group")
     consumers.produce(broker(), topic, values(0))
@@ -96,6 +97,7 @@ def test_java_consumers_share_a_topic_and_go_on_after_a_kill():
     harness.wait_until(lambda: sum(consumers.committed(broker(), group, topic, PARTITIONS)) == 400, what="commits")
 
 
+@jvm.long_only
 def test_java_classic_group_is_upgraded_and_downgraded_while_it_reads():
     topic, group = consumers.make_topic(broker(), PARTITIONS), harness.unique("group")
     consumers.produce(broker(), topic, values(0))

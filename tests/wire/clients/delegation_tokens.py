@@ -103,4 +103,4 @@ def test_without_a_secret_key():
 
 
 if __name__ == "__main__":
-    harness.main(globals())
+    harness.main(globals(), jvm.long_only)

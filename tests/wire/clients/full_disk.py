@@ -33,10 +33,15 @@ def test_produce_names_the_refusal():
         waiting.stdin.write(b"a\n")
         waiting.stdin.close()
         assert line_with(waiting.stderr, REFUSED)
-        for words in ["--timeout", "3"], ["--timeout", "3", "-i"], ["-X", "message.timeout.ms=3000"]:
-            done = harness.run([*command, *words], input=b"b\n", check=False)
-            said = done.stderr.decode()
-            assert done.returncode == 1 and "KAFKA_STORAGE_ERROR" in said, said
+        timeout = ["--timeout", harness.EXPIRES_S]
+        refused = [harness.spawn([*command, *words], stdin=subprocess.PIPE, stderr=subprocess.PIPE)
+                   for words in (timeout, [*timeout, "-i"], ["-X", f"message.timeout.ms={harness.EXPIRES_S * 1000}"])]
+        for process in refused:
+            process.stdin.write(b"b\n")
+            process.stdin.close()
+        for process in refused:
+            code, said = process.wait(harness.WAIT_S), process.stderr.read().decode()
+            assert code == 1 and "KAFKA_STORAGE_ERROR" in said, said
             assert "no answer" not in said and "MSGSET" not in said, said
         broker.settings = {}
         broker.restart()

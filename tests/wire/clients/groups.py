@@ -18,11 +18,10 @@ import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 import harness
-from consumers import (HEARTBEAT_MS, PARTITIONS, SESSION_MS, SETTINGS, Client, Kcat, Record, committed, described,
-                       listed, make_topic, owners, produce, wait_shared)
+from consumers import (HEARTBEAT_MS, PARTITIONS, SESSION_MS, SETTINGS, SHORT_SESSION_MS, Client, Kcat, Record,
+                       committed, described, listed, make_topic, owners, produce, wait_shared)
 
-# What a busy machine may add to a time that the protocol promises.
-SLACK_S = 30
+SHORT_SESSION = f"session.timeout.ms={SHORT_SESSION_MS}"  # of a member whose death the broker must notice
 MEMBER = harness.BUILD / "tests" / "wire" / "clients" / "group_member"
 
 
@@ -121,6 +120,13 @@ def wait_read(members, values, timeout_s=harness.WAIT_S):
         raise harness.Failed(f"{problem}: {len(lost)} are missing: {lost[:10]}") from None
 
 
+def wait_for_more(members):
+    """Wait until each member has read further records."""
+    before = {member: len(member.records()) for member in members}
+    harness.wait_until(lambda: all(len(member.records()) > count for member, count in before.items()),
+                       what="further records", every_s=0.1)
+
+
 def doubles(records):
     """What was read more than once."""
     return [record for record, count in collections.Counter(records).items() if count > 1]
@@ -140,7 +146,8 @@ def check_order(members):
 def test_three_kcat_share_and_two_take_over_from_a_killed_one():
     with harness.Broker(SETTINGS) as broker:
         topic, group = make_topic(broker), harness.unique("group")
-        members = {name: Kcat(broker, group, topic, name) for name in ("one", "two", "three")}
+        members = {name: Kcat(broker, group, topic, name) for name in ("one", "three")}
+        members["two"] = Kcat(broker, group, topic, "two", SHORT_SESSION)
         shares = wait_shared(broker, group, [2, 2, 2])
         values = [str(number) for number in range(6000)]
         produce(broker, topic, values)
@@ -151,7 +158,7 @@ def test_three_kcat_share_and_two_take_over_from_a_killed_one():
         harness.wait_until(lambda: sum(committed(broker, group, topic)) == len(values), what="everything committed")
 
         load = Load(broker, topic, first=len(values))
-        time.sleep(1)
+        wait_for_more(members.values())
         victim = members["two"]
         victim.kill9()
         killed = time.monotonic()
@@ -161,16 +168,17 @@ def test_three_kcat_share_and_two_take_over_from_a_killed_one():
 
         def taken_over():
             return {r.partition for member in others for r in member.records()} >= orphans
-        harness.wait_until(taken_over, SESSION_MS / 1000 + SLACK_S, "the others take over")
+        harness.wait_until(taken_over, what="the others take over")
         took = time.monotonic() - killed
         wait_shared(broker, group, [3, 3])
-        time.sleep(1)
+        wait_for_more(others)
         values += load.stop()
         got = wait_read(members.values(), values)
         print(f"# taken over {took:.1f} s after the kill; {len(values)} records, "
               f"{len(doubles(got))} of the uncommitted tail twice", flush=True)
         # Its last heartbeat was at most an interval before the kill.
-        assert took > (SESSION_MS - 2 * HEARTBEAT_MS) / 1000, f"thrown out after {took:.1f} s"
+        if harness.checks_speed():
+            assert took > (SHORT_SESSION_MS - 2 * HEARTBEAT_MS) / 1000, f"thrown out after {took:.1f} s"
         for record in doubles(got):
             assert record.partition in orphans and record.offset >= held[record.partition], f"{record}, {held}"
         check_order(members.values())
@@ -183,17 +191,13 @@ def test_members_that_come_and_go_politely_read_nothing_twice():
         load = Load(broker, topic)
         members = []
         for count in (1, 2, 3):
-            members.append(Member(broker, group, topic, f"client.id=m{count}", "partition.assignment.strategy=range",
-                                  "session.timeout.ms=60000"))
+            members.append(Member(broker, group, topic, f"client.id=m{count}", "partition.assignment.strategy=range"))
             wait_shared(broker, group, [PARTITIONS // count] * count)
-            time.sleep(0.5)
+            wait_for_more(members)
         for left in (2, 1):
-            began = time.monotonic()
             assert members[left].end() == 0
-            wait_shared(broker, group, [PARTITIONS // left] * left)
-            took = time.monotonic() - began
-            assert took < harness.AT_ONCE_S, f"{took:.1f} s: leaving did not wake the others"
-            time.sleep(0.5)
+            wait_shared(broker, group, [PARTITIONS // left] * left)  # long before the end of its session
+            wait_for_more(members[:left])
         values = load.stop()
         got = wait_read(members, values)
         assert not doubles(got), doubles(got)[:5]
@@ -212,16 +216,15 @@ def test_kill9_of_the_broker_under_a_stable_group():
         load = Load(broker, topic)
         highest = [-1] * PARTITIONS
         for _ in range(4):
-            time.sleep(1)
+            wait_for_more(members)
+            harness.wait_until(lambda: sum(committed(broker, group, topic)) > sum(highest), what="a further commit")
             before = committed(broker, group, topic)
-            broker.kill9()
-            time.sleep(0.3)
-            broker.start()
+            broker.restart(crash=True)
             after = committed(broker, group, topic)
             assert all(b >= a for a, b in zip(highest, before)), f"{highest} went back to {before}"
             assert all(b >= a for a, b in zip(before, after)), f"{before} went back to {after}"
             highest = after
-        time.sleep(1)
+        wait_for_more(members)
         values = load.stop()
         got = wait_read(members, values)
         assert wait_shared(broker, group, [2, 2, 2]) == shares
@@ -233,7 +236,7 @@ def test_kill9_of_the_broker_under_a_stable_group():
 def kill_in_rebalances(name, *settings, static=False):
     """Members come, go and die, and each time the broker dies in the rebalance that this makes. They recover by
     themselves: in the end those that live share everything, and nothing was lost."""
-    chance = random.Random(int(os.environ.get("SEED", "1")))
+    chance = random.Random(harness.seed())
     with harness.Broker(SETTINGS) as broker:
         topic, group = make_topic(broker), harness.unique(name)
         everybody, alive = [], []
@@ -242,7 +245,7 @@ def kill_in_rebalances(name, *settings, static=False):
             number = len(everybody)
             words = [f"group.instance.id=i{number}"] if static else []
             everybody.append(Member(broker, group, topic, f"client.id=m{number}", "reconnect.backoff.max.ms=200",
-                                    *words, *settings))
+                                    SHORT_SESSION, *words, *settings))
             alive.append(everybody[-1])
         member()
         load = Load(broker, topic)
@@ -278,8 +281,8 @@ def test_kill9_of_the_broker_in_rebalances_of_static_members():
 
 # ---- static members, cooperative-sticky ----------------------------------------------------------
 
-def static_member(broker, group, topic, name):
-    return Member(broker, group, topic, f"group.instance.id={name}", f"client.id={name}")
+def static_member(broker, group, topic, name, *settings):
+    return Member(broker, group, topic, f"group.instance.id={name}", f"client.id={name}", *settings)
 
 
 def test_a_static_member_comes_back_without_a_rebalance():
@@ -288,6 +291,7 @@ def test_a_static_member_comes_back_without_a_rebalance():
         names = ("a", "b")
         members = {name: static_member(broker, group, topic, name) for name in names}
         shares = wait_shared(broker, group, [3, 3])
+        harness.wait_until(lambda: members["a"].assignment() == shares["a"], what="a knows its partitions")
         calm = members["a"].changes()
         values = []
         for how in ("kill9", "end"): # a static member that ends stays in the group, too
@@ -306,8 +310,10 @@ def test_a_static_member_comes_back_without_a_rebalance():
             harness.wait_until(lambda: sum(committed(broker, group, topic)) == len(values), what="committed")
         # Longer away than its session: the other takes over.
         members["b"].kill9()
-        harness.wait_until(lambda: members["a"].assignment() == set(range(PARTITIONS)),
-                           SESSION_MS / 1000 + SLACK_S, "a has everything")
+        last = static_member(broker, group, topic, "b", SHORT_SESSION)
+        harness.wait_until(lambda: last.assignment() == shares["b"], what="b has its partitions again")
+        last.kill9()
+        harness.wait_until(lambda: members["a"].assignment() == set(range(PARTITIONS)), what="a has everything")
 
 
 def test_of_two_with_one_instance_id_the_older_is_fenced():
@@ -338,7 +344,7 @@ def test_cooperative_members_keep_what_they_do_not_give_away():
             for number, one in enumerate(members):
                 harness.wait_until(lambda: one.assignment() == shares[f"m{number}"],
                                    what=f"m{number} knows its partitions")
-            time.sleep(0.5)
+            wait_for_more(members)
         # Nobody ever had all taken away, and who had something was given nothing new.
         assert members[0].changes()[0] == ("assigned", everything), members[0].changes()
         gone = [what for what in members[0].changes()[1:] if what[1]]
@@ -428,7 +434,6 @@ def test_a_simple_consumer_commits_and_goes_on():
         produce(broker, topic, more)
         second = Member(broker, group, topic, "assign=2,3", "enable.auto.commit=false")
         harness.wait_until(lambda: {r.partition for r in second.records()} == {2, 3}, what="the next records")
-        time.sleep(0.5)
         assert min(r.offset for r in second.records() if r.partition == 2) == ends[2]
         assert not set(first.records()) & set(second.records())
 

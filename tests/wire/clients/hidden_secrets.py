@@ -74,7 +74,7 @@ ENVIRONMENT = {"KAFKA_SSL_KEYSTORE_PASSWORD": "hush-keystore", "KAFKA_SSL_KEY_PA
 def log_in(broker: harness.Broker, port: int, issuer: token_issuer.Issuer) -> None:
     """Logins with right and with wrong secrets."""
     for mechanism, password in (("PLAIN", "hush-ada"), ("PLAIN", "hush-wrong"), ("SCRAM-SHA-512", "hush-wrong")):
-        logins.kcat(broker, mechanism, "ada", password, "-L", "-m", "2", port=port, check=False)
+        logins.kcat(broker, mechanism, "ada", password, *logins.LIST, port=port, check=False, until=logins.REFUSED)
     for token in (issuer.token(jti="hush"), issuer.token(jti="hush", aud="other"), "hush.hush.hush"):
         token_issuer.token_client(f"127.0.0.1:{port}", token)
 

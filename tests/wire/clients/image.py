@@ -241,4 +241,4 @@ def test_processor() -> None:
 
 
 if __name__ == "__main__":
-    harness.main(globals())
+    harness.main(globals(), harness.long_only, harness.unsanitized)

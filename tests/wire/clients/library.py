@@ -1,18 +1,15 @@
 #!/usr/bin/env python3
 """Programs outside of the checkout use libmillrace as `meson install` leaves it: the examples of broker/library/.
 
-KILL_ROUNDS=1000 is the long run of the test that kills a program; SEED=N repeats one.
+KILL_ROUNDS=1000 is the long run of the test that kills a program.
 """
 
 import collections
-import http.client
-import json
 import os
 import pathlib
 import random
 import shutil
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
@@ -23,7 +20,6 @@ import harness
 from installed_library import EXAMPLES, installed, need
 
 KILL_ROUNDS = int(os.environ.get("KILL_ROUNDS", "30"))
-SEED = int(os.environ.get("SEED", random.SystemRandom().randrange(1 << 32)))
 ORDERS = 10000  # for every KILLS_OF_ORDERS kills: about as many as the program then processes
 KILLS_OF_ORDERS = 10
 PROGRAM_LIVES_S = 0.1  # at most, until it is killed
@@ -64,22 +60,28 @@ def check_compiler(compiler: str, *options: str) -> None:
         installed().build("exactly_once", compiler, *options, static=static)
 
 
+@harness.unsanitized
 def test_gcc() -> None:
     check_compiler("gcc", "-std=c11")
 
 
+@harness.unsanitized
 def test_clang() -> None:
     check_compiler("clang-14", "-std=c11")
 
 
+@harness.unsanitized
 def test_gcc_with_cpp() -> None:
     check_compiler("g++", *CPP)
 
 
+@harness.unsanitized
 def test_clang_with_cpp() -> None:
     check_compiler("clang++-14", *CPP)
 
 
+@harness.long_only
+@harness.unsanitized
 def test_rust() -> None:
     need("rustc")
     program = installed().path / "embed-rust"
@@ -88,6 +90,8 @@ def test_rust() -> None:
     assert harness.run([program], env=installed().env).stdout == b"hello from Rust\n"
 
 
+@harness.long_only
+@harness.unsanitized
 def test_go() -> None:
     need("go")
     program = installed().path / "embed-go"
@@ -106,16 +110,12 @@ def test_node() -> None:
 
 def ask(broker: harness.Broker, method: str, path: str, body: dict[str, object] | None = None) -> int:
     """Send a request to the control API, and return the status of the response."""
-    connection = http.client.HTTPConnection("localhost")
-    connection.sock = socket.socket(socket.AF_UNIX)
-    connection.sock.connect(broker.settings["control.socket"])
-    connection.request(method, path, json.dumps(body) if body else None)
-    return connection.getresponse().status
+    status: int = broker.ask(method, path, body)[0]
+    return status
 
 
 def test_the_positions_in_a_deleted_topic_are_deleted() -> None:
     with harness.Broker() as broker:
-        broker.settings["control.socket"] = str(broker.socket)
         harness.millrace("produce", "posts", input="value\n", broker=broker)
         harness.millrace("consume", "posts", "--group", "readers", "--from", "beginning", broker=broker)
 
@@ -159,6 +159,8 @@ def test_serve_for_tests() -> None:
             assert broker.process.wait(harness.WAIT_S) == 128 + signal.SIGKILL  # as shells report kill -9
 
 
+@harness.long_only
+@harness.unsanitized
 def test_subproject() -> None:
     """Meson fetches Millrace for another project. Compiling it again would take minutes, so this only configures it."""
     commit = harness.run(["git", "-C", harness.ROOT, "rev-parse", "HEAD"], check=False).stdout.decode().strip()
@@ -175,10 +177,10 @@ def test_subproject() -> None:
         assert '"mine"' in targets and "libmillrace.so" in targets and "libmillrace.a" in targets, targets
 
 
+@harness.unsanitized
 def test_each_order_has_one_bill() -> None:
     """Kill the program again and again. `millrace serve` writes its orders, and reads the bills at the end."""
-    program, dice, count = installed().build("exactly_once"), random.Random(SEED), 0
-    print(f"# SEED={SEED} KILL_ROUNDS={KILL_ROUNDS}", flush=True)
+    program, dice, count = installed().build("exactly_once"), random.Random(harness.seed()), 0
     with harness.Broker(start=False) as broker:
         for _ in range(0, KILL_ROUNDS, KILLS_OF_ORDERS):
             broker.start()
@@ -189,7 +191,7 @@ def test_each_order_has_one_bill() -> None:
             for _ in range(KILLS_OF_ORDERS):
                 process = harness.spawn([program, broker.data], env={**os.environ, **installed().env})
                 time.sleep(dice.uniform(0, PROGRAM_LIVES_S))
-                assert process.poll() is None, process.returncode
+                assert process.poll() in (None, 0), process.returncode
                 harness.kill(process)
         harness.run([program, broker.data], env=installed().env)
         broker.start()

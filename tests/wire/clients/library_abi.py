@@ -108,4 +108,4 @@ def test_exported_names_only_grow() -> None:
 
 
 if __name__ == "__main__":
-    harness.main(globals())
+    harness.main(globals(), harness.unsanitized)

@@ -12,13 +12,13 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 import harness
 import jvm
 from certificates import Place
-from logins import MECHANISMS, PLAIN, assert_renewed, create, kcat, properties, start
+from logins import LIST, MECHANISMS, PLAIN, REFUSED, assert_renewed, create, kcat, properties, start
 
 METADATA = 3
 
 
 def is_let_in(broker, mechanism, user, password):
-    done = kcat(broker, mechanism, user, password, "-L", "-m", "2", check=False)
+    done = kcat(broker, mechanism, user, password, *LIST, check=False, until=REFUSED)
     assert (done.returncode == 0) == (b"broker 1 at" in done.stdout), done
     assert done.returncode == 0 or b"SASL authentication error: Authentication failed" in done.stderr, done
     return done.returncode == 0
@@ -51,9 +51,10 @@ def test_login_over_tls():
         done = kcat(*account, "hush-a", "-C", "-t", "posts", "-e", "-q", protocol="SASL_SSL", **listener)
         assert done.stdout == b"one\n", done
         for protocol, password in (("SASL_SSL", "wrong"), ("SSL", "hush-a"), ("SASL_PLAINTEXT", "hush-a")):
-            done = kcat(*account, password, "-L", "-m", "2", protocol=protocol, **listener, check=False)
+            done = kcat(*account, password, *LIST, protocol=protocol, **listener, check=False, until=b"|FAIL|")
             assert done.returncode and b"broker 1 at" not in done.stdout, (protocol, done)
-        assert "clear text" not in broker.log_text() and "a request before the login" in broker.log_text()
+        harness.wait_until(lambda: "a request before the login" in broker.log_text(), what="a line in the log")
+        assert "clear text" not in broker.log_text()
 
 
 def test_a_request_before_the_login_closes():
@@ -93,6 +94,7 @@ def test_wrong_use_of_the_commands():
 
 # ---- Kafka's own clients ------------------------------------------------------------------------
 
+@jvm.long_only
 def test_java_client():
     words = jvm.tool("TopicCommand", "--list")
     with start() as broker:
@@ -104,6 +106,7 @@ def test_java_client():
         assert b"invalid credentials with SASL mechanism SCRAM-SHA-512" in done.stdout, done
 
 
+@jvm.long_only
 def test_users_by_kafka_configs():
     words = jvm.command("kafka.admin.ConfigCommand")
     with start() as broker:
@@ -117,6 +120,7 @@ def test_users_by_kafka_configs():
         assert not is_let_in(broker, "SCRAM-SHA-256", "dan", "hush-d")
 
 
+@jvm.long_only
 def test_a_java_client_logs_in_again():
     """With a session of 2 s the producer logs in again on the same connection, and loses no record."""
     words = jvm.tool("ProducerPerformance", "--topic", "posts", "--num-records", "60", "--record-size", "10",

@@ -5,12 +5,10 @@ With MIRROR_KAFKA=DIR, the jars of a whole Apache Kafka, that is the cluster to 
 """
 
 import contextlib
-import http.client
 import json
 import os
 import pathlib
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
@@ -83,7 +81,7 @@ class Follower:
     def __init__(self, source: Broker, target: Broker, *words: object):
         self.output = tempfile.NamedTemporaryFile()
         self.process = harness.spawn([harness.MILLRACE, "mirror", *map(str, words), "-b", source.bootstrap, "--to",
-                                      target.bootstrap, "--json", "--timeout", "3"],
+                                      target.bootstrap, "--json", "--timeout", harness.EXPIRES_S],
                                      stdout=self.output, stderr=self.output)
 
     def text(self) -> str:
@@ -309,12 +307,7 @@ def test_a_processor_moves_between_brokers_when_it_has_stopped() -> None:
 
 def tasks_request(broker: Broker, body: dict | None = None) -> tuple[int, dict]:
     """Export the tasks of the processor hashtags, or import `body`."""
-    with contextlib.closing(http.client.HTTPConnection("localhost")) as connection:
-        connection.sock = socket.socket(socket.AF_UNIX)
-        connection.sock.connect(str(broker.socket))
-        connection.request("POST" if body else "GET", "/v1/processors/hashtags/tasks", body and json.dumps(body))
-        response = connection.getresponse()
-        return response.status, json.load(response)
+    return broker.ask("POST" if body else "GET", "/v1/processors/hashtags/tasks", body)
 
 
 def test_a_broker_imports_only_tasks_that_fit() -> None:
@@ -350,7 +343,8 @@ def work_on_cluster(there: Broker, module: str, group: str, topic: str, output: 
     ends = {row["partition"]: row["offset"] + 1 for row in records(there, topic)}
     process = harness.spawn([harness.MILLRACE, "process", "run", PLUGINS / f"{module}.so", "-b", there.bootstrap, "-c",
                              "idle.advance=none"], stderr=subprocess.DEVNULL)
-    harness.wait_until(lambda: at_end() and len(records(there, output)) > before, 30, "the end of the input", 0.1)
+    harness.wait_until(lambda: at_end() and len(records(there, output)) > before, what="the end of the input",
+                       every_s=0.1)
     process.send_signal(signal.SIGTERM)
     assert process.wait(harness.WAIT_S) == 0
 

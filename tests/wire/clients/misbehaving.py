@@ -20,6 +20,7 @@ if harness.is_sanitized():
 HANGS = {"loop": "made no progress for", "sleep": "made no progress for"}
 KINDS = {**ENDS, **HANGS}
 LONG = "1h"  # a limit that no test reaches
+RECORD_TIMEOUTS = {kind: "2s" if kind in HANGS else LONG for kind in KINDS}
 
 
 DIRECTORY = tempfile.TemporaryDirectory()
@@ -57,8 +58,8 @@ def wait_for(broker, kind, condition, what):
     """Wait for a condition of a processor's row, while clients of another topic are served. Return the row."""
     def holds():
         probe.produce_and_fetch(broker.host, broker.port, "others", timeout_s=harness.AT_ONCE_S)
-        row = processors.listed(broker)[kind]
-        return row if condition(row) else None
+        row = processors.listed(broker).get(kind)
+        return row if row and condition(row) else None
     return harness.wait_until(holds, what=f"processor '{kind}' {what}", every_s=0.1)
 
 
@@ -76,7 +77,7 @@ def expect_dead_letter(broker, kind, reason):
 def test_a_bad_record_becomes_a_dead_letter():
     with broker_and_plugin() as (broker, plugin):
         for kind in KINDS:
-            done = load(broker, plugin, kind, record_timeout_ms=1000)
+            done = load(broker, plugin, kind, record_timeout_ms=RECORD_TIMEOUTS[kind])
             assert done.stdout.decode() == f"{kind}: loaded\n", done
         for kind in KINDS:
             produce(broker, kind, ("k", "before", 1), ("batch", kind, 2), ("k", "after", 3))
@@ -84,9 +85,9 @@ def test_a_bad_record_becomes_a_dead_letter():
             expect_dead_letter(broker, kind, reason)
 
 
+@harness.unsanitized
 def test_a_record_that_uses_up_the_memory_becomes_a_dead_letter():
-    if harness.is_sanitized():
-        raise harness.Skip("a sanitizer needs more memory than memory.max can allow")
+    """A sanitizer needs more memory than memory.max can allow."""
     with broker_and_plugin() as (broker, plugin):
         load(broker, plugin, "eat", memory_max="64m")
         produce(broker, "eat", ("k", "before", 1), ("batch", "eat", 2), ("k", "after", 3))
@@ -117,7 +118,7 @@ def test_a_crash_while_a_window_closes_is_reported_and_repeated():
     """There is no record to skip. So the processor starts again and again, until it is unloaded or replaced."""
     with broker_and_plugin() as (broker, plugin):
         for kind in KINDS:
-            load(broker, plugin, kind, record_timeout_ms=1000)
+            load(broker, plugin, kind, record_timeout_ms=RECORD_TIMEOUTS[kind])
             produce(broker, kind, ("window", kind, 1), ("k", "after", 3))
         for kind, reason in KINDS.items():
             least = 4 if kind in ENDS else 1
@@ -154,8 +155,8 @@ def test_the_broker_stops_and_starts_with_misbehaving_processors():
                 broker.kill9()
             else:
                 assert broker.stop() == 0
-            broker.start()
-            assert broker.ready_ms < 1000 * harness.AT_ONCE_S
+            with harness.time_limit(harness.AT_ONCE_S):
+                broker.start()
             for kind, reason in ENDS.items():
                 row = wait_for(broker, kind, lambda row: row["deaths"] > 0, "starts again")
                 assert reason in row["error"] and "`create`" in row["error"] and row["lag"] == 1, row

@@ -75,6 +75,8 @@ def test_systemd_accepts_the_units() -> None:
             assert done.stderr == b"", done.stderr.decode()
 
 
+@harness.long_only
+@harness.unsanitized
 def test_install_upgrade_remove_purge() -> None:
     with installed() as (root, upgrade):
         unit = (root.path / "usr/lib/systemd/system/millrace.service").read_text()

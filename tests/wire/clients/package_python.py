@@ -20,10 +20,8 @@ directory = tempfile.TemporaryDirectory(prefix="millrace-python-")
 @functools.lru_cache(maxsize=None)
 def python() -> pathlib.Path:
     """Build and install the wheel once, and return the interpreter of its environment."""
-    if harness.is_sanitized():
-        raise harness.Skip("a build with a sanitizer is not packaged")
-    if harness.run([sys.executable, "-c", "import setuptools, wheel, venv, ensurepip"], check=False).returncode:
-        raise harness.Skip(f"{sys.executable} lacks setuptools, wheel or venv: tools/install")
+    if harness.run([sys.executable, "-c", "import venv, ensurepip"], check=False).returncode:
+        raise harness.Skip(f"{sys.executable} lacks venv: tools/install")
     base = pathlib.Path(directory.name)
     harness.run([harness.ROOT / "tools" / "package", "wheel", "--out", base / "wheels"],
                 env={"MILLRACE_BUILD": str(harness.BUILD)})
@@ -54,4 +52,4 @@ def test_fixture_and_clients() -> None:
 
 
 if __name__ == "__main__":
-    harness.main(globals())
+    harness.main(globals(), harness.unsanitized)

@@ -60,4 +60,4 @@ def test_a_program_uses_its_library() -> None:
 
 
 if __name__ == "__main__":
-    harness.main(globals())
+    harness.main(globals(), harness.long_only, harness.unsanitized)

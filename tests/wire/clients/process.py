@@ -128,6 +128,7 @@ def test_what_is_no_processor_is_refused_and_the_broker_goes_on():
         assert broker.alive()
 
 
+@harness.long_only
 def test_a_data_directory_without_the_right_to_execute():
     with mounts.mounted("tmpfs", 300) as place:
         mounts.mount("-o", "remount,noexec", place)

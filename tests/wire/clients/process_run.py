@@ -123,15 +123,18 @@ def test_ctrl_c_unloads_the_processor() -> None:
 
 def test_a_run_continues_after_a_crash_of_the_broker() -> None:
     plugin = processors.build("counting.c", DIRECTORY.name)
-    with harness.Broker() as broker:
+    with harness.Broker({"clock": "manual"}) as broker:
         harness.millrace("topics", "create", "a", "b", "-p", "1", broker=broker)
         number = 3000
         produce(broker, "a", [{"key": "k" * 1000, "value": "x"} for _ in range(number)])
-        # The commits are so far apart that the crash comes before the end.
+        # The run waits for its next commit while the clock stands still, so the crash comes before the end.
         process = start(broker, plugin, "--until-end", "-c", "commit.interval.ms=300")
         broker.restart(crash=True)
         harness.wait_until(lambda: processors.listed(broker), what="the processor is loaded again")
         produce(broker, "a", [{"key": "k", "value": "too late"}])
+        broker.pass_time(0)
+        assert processors.listed(broker)["counting"]["lag"], "the run was over before the crash"
+        broker.pass_time(60000)
         out, errors = process.communicate(timeout=harness.RUN_S)
         assert process.returncode == 0 and out.startswith(b"counting: 3000 records"), (out, errors)
         counts = [line.rpartition("x")[2] for line in output(broker, "out")]

@@ -1,6 +1,7 @@
 """quotas.py - clients over their quotas: connections by the socket, producers by kcat, and Kafka's kafka-configs."""
 
 import pathlib
+import select
 import socket
 import sys
 import time
@@ -10,7 +11,7 @@ import harness
 import jvm
 import probe
 
-HOLD_S = 1  # quota.window.size.seconds
+HOLD_MS = 1000  # quota.window.size.seconds
 
 
 def set_quota(connection, names, key, value):
@@ -33,20 +34,22 @@ def served(connection):
 
 
 def test_connections_over_the_quota_are_held_and_closed():
-    with harness.Broker() as broker, connect(broker) as admin:
+    with harness.Broker({"clock": "manual"}) as broker, connect(broker) as admin:
         set_quota(admin, [("ip", "127.0.0.1")], "connection_creation_rate", 1)  # 10 in the window of 11 s
         connections = [connect(broker) for _ in range(15)]
-        began = time.monotonic()
+        broker.pass_time(HOLD_MS * 8 // 10)
+        assert not select.select(connections, [], [], 0)[0], "closed too early"
+        broker.pass_time(HOLD_MS * 4)
         results = [served(connection) for connection in connections]
-        held_s = time.monotonic() - began
         assert results.count(False) >= 4 and results.count(True) >= 9, results
-        assert 0.8 * HOLD_S < held_s < 5 * HOLD_S, held_s
         assert "connection_creation_rate" in broker.log_text()
         assert served(admin)
         set_quota(admin, [("ip", "127.0.0.1")], "connection_creation_rate", None)
         assert all(served(connect(broker)) for _ in range(15))
 
 
+@harness.long_only
+@harness.unsanitized
 def test_a_producer_is_slowed_down():
     """kcat needs as long for its records as its quota says, and loses none."""
     with harness.Broker() as broker, connect(broker) as admin:
@@ -70,6 +73,7 @@ def configure(broker, *words):
     return ended.stdout.decode().splitlines()
 
 
+@jvm.long_only
 def test_kafka_configs():
     ada, app = ["--entity-type", "users", "--entity-name", "ada"], ["--entity-type", "clients", "--entity-name", "app"]
     with harness.Broker() as broker:

@@ -22,7 +22,7 @@ CASES = harness.BUILD / "tests" / "wire" / "clients" / "rdkafka_cases"
 
 
 def case(name, broker=None):
-    run([CASES, (broker or shared_broker()).bootstrap, name], timeout_s=90)
+    run([CASES, (broker or shared_broker()).bootstrap, name], timeout_s=300)
 
 
 # ---- kcat ----------------------------------------------------------------------------------------
@@ -138,6 +138,8 @@ def test_fencing():
     case("fencing")
 
 
+@harness.long_only
+@harness.unsanitized
 def test_waiting_readers_cost_nothing():
     """Ten readers wait for 3 s, and the broker does not poll."""
     with Broker() as broker:
@@ -145,13 +147,7 @@ def test_waiting_readers_cost_nothing():
         readers = [harness.spawn(["kcat", "-b", broker.bootstrap, "-C", "-t", "t", "-o", "end", "-q",
                                   "-X", "fetch.wait.max.ms=10000"],
                                  stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) for _ in range(10)]
-
-        def is_quiet():
-            began = broker.cpu_seconds()
-            time.sleep(3)
-            return broker.cpu_seconds() - began <= 0.1
-        # The broker works while the readers start.
-        harness.wait_until(is_quiet, what="3 s in which the broker uses at most 0.1 CPU-seconds")
+        broker.wait_idle(seconds=3, share=0.03)
         for reader in readers:
             harness.kill(reader)
 

@@ -23,6 +23,7 @@ def test_librdkafka():
     run([LIBRDKAFKA])
 
 
+@harness.unsanitized
 def test_java_client():
     run(jvm.program("SecureFlows"))
 

@@ -226,6 +226,7 @@ def test_the_certificate_is_renewed():
         assert (broker.path / "broker.pem").read_bytes() == own
 
 
+@harness.unsanitized
 def test_wrong_clocks_leave_no_useless_certificate():
     preload.need()
     with Secure() as broker:
@@ -248,6 +249,7 @@ def test_wrong_clocks_leave_no_useless_certificate():
         broker.run("topics", "list")
 
 
+@jvm.long_only
 def test_kafkas_tools():
     words = [*jvm.tool("TopicCommand"), "--bootstrap-server"]
     with Secure() as broker:

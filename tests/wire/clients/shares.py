@@ -12,7 +12,6 @@ import struct
 import subprocess
 import sys
 import threading
-import time
 import uuid
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
@@ -22,7 +21,7 @@ import jvm
 import messages
 import probe
 
-SETTINGS = {"group.share.record.lock.duration.ms": 1000, "group.share.delivery.count.limit": 2}
+SETTINGS = {"clock": "manual", "group.share.record.lock.duration.ms": 1000, "group.share.delivery.count.limit": 2}
 CREATE_TOPICS, HEARTBEAT, FETCH, ACKNOWLEDGE, DESCRIBE_OFFSETS = 19, 76, 78, 79, 90
 GAP, ACCEPT, RELEASE, REJECT, RENEW = range(5)
 INVALID_RECORD_STATE, SESSION_NOT_FOUND, INVALID_EPOCH, INVALID_REQUEST = 121, 122, 123, 42
@@ -290,9 +289,12 @@ def test_a_lost_connection_frees_at_once_and_a_lock_in_time():
         a.close()
         assert b.fetch(wait_ms=10000) == [(0, 1, 2)]
         assert b.lock_ms == 1000
-        began = time.monotonic()
-        assert b.fetch(wait_ms=10000) == [(0, 1, 3)]  # its own lock is over: 1 s
-        assert time.monotonic() - began > 0.5
+        broker.pass_time(900)
+        assert b.fetch() == []
+        timer = threading.Timer(0.3, broker.pass_time, (200,))
+        timer.start()
+        assert b.fetch(wait_ms=10000) == [(0, 1, 3)]  # its own lock is over
+        timer.join()
         assert b.acknowledge((0, 1, RENEW), renew=True) == 0
         assert b.acknowledge((0, 1, ACCEPT)) == 0
         assert b.start_offset() == (2, 0)
@@ -366,7 +368,7 @@ def test_a_deleted_topic_and_a_deleted_group_leave_nothing():
 def test_members_that_subscribe_together_share_the_records():
     """As with Apache Kafka: both are assigned half, and the first fetch brings records of one partition."""
     apis, group, names = messages.Apis(), "pair", ("a", "b")
-    with harness.Broker({"num.partitions": 4}) as broker, contextlib.ExitStack() as stack:
+    with harness.Broker({"num.partitions": 4, "clock": "manual"}) as broker, contextlib.ExitStack() as stack:
         address, limit = (broker.host, broker.port), harness.WAIT_S
         connections = {name: stack.enter_context(socket.create_connection(address, timeout=limit))
                        for name in names}
@@ -400,7 +402,7 @@ def test_members_that_subscribe_together_share_the_records():
         assert all(one["HeartbeatIntervalMs"] <= 1001 for one in joined.values()), joined
         assigned = {}
         for name, answer in joined.items():
-            time.sleep(answer["HeartbeatIntervalMs"] / 1000)
+            broker.pass_time(answer["HeartbeatIntervalMs"])
             answer = beat(name, answer["MemberEpoch"])
             assert answer["HeartbeatIntervalMs"] == 5000, answer
             assigned[name] = answer["Assignment"]["TopicPartitions"][0]["Partitions"]
@@ -432,6 +434,7 @@ def told_offsets(lines):
     return received, accepted, unknown
 
 
+@jvm.long_only
 def test_java_share_consumer_through_kill_9():
     """What was accepted before the kill is not delivered after it; in the end everything was accepted."""
     count = 20000
@@ -473,6 +476,7 @@ def test_java_share_consumer_through_kill_9():
         assert not again, f"{len(again)} accepted records came again"
 
 
+@jvm.long_only
 def test_java_share_group_tools():
     with harness.Broker() as broker:
         create_topic(broker, "queue")

@@ -11,7 +11,6 @@ import socket
 import subprocess
 import sys
 import tempfile
-import time
 import typing
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
@@ -140,8 +139,7 @@ def test_a_table_of_windows_loses_old_windows() -> None:
             f"CREATE TABLE recent WITH (retention = '1 hour') {query}; CREATE TABLE ever {query}")
         for _ in range(18):
             sql(broker, "INSERT INTO readings VALUES (1)")
-            harness.run(["curl", "-sf", "--unix-socket", broker.socket, "http://localhost/v1/time", "-d",
-                         json.dumps({"pass_ms": 600_000})])
+            broker.pass_time(600_000)
         assert 5 <= count("recent") <= 8 and 5 <= count("readings") <= 8, (count("recent"), count("readings"))
         assert count("ever") == 18
         assert "recent-0: retention deletes offsets 0 to " in broker.log_text()
@@ -272,10 +270,7 @@ def test_client_that_disconnects_ends_its_query() -> None:
     harness.wait_until(lambda: broker.cpu_seconds() - before > 0.2, what="the query runs")
     query.kill()
     query.wait()
-    time.sleep(0.1)
-    before = broker.cpu_seconds()
-    time.sleep(0.4)
-    assert broker.cpu_seconds() - before < 0.2, "the query still runs"
+    broker.wait_idle()
 
 
 if __name__ == "__main__":

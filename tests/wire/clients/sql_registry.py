@@ -5,7 +5,6 @@ import pathlib
 import socket
 import subprocess
 import sys
-import time
 import typing
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
@@ -163,10 +162,8 @@ def test_a_silent_registry_does_not_delay_the_end_of_the_broker() -> None:
         url = f"http://127.0.0.1:{listener.getsockname()[1]}"
         waiting = harness.spawn([harness.MILLRACE, "sql", "--socket", broker.socket,
                                  f"CREATE STREAM c WITH (format='avro', registry='{url}')"], stderr=subprocess.PIPE)
-        with listener.accept()[0]:
-            began = time.monotonic()
-            broker.stop()
-            assert time.monotonic() - began < 5
+        with listener.accept()[0], harness.time_limit(5):
+            assert broker.stop() == 0
         waiting.communicate(timeout=harness.WAIT_S)
 
 

@@ -17,7 +17,6 @@ import jvm
 
 ROUNDS = int(os.environ.get("KILL_ROUNDS", "2"))
 LINES = int(os.environ.get("STREAM_LINES", "2000"))      # a round
-SEED = int(os.environ.get("SEED", "6"))
 DONE_S = 180
 SETTINGS = {"num.partitions": 3, "group.initial.rebalance.delay.ms": 0}
 WORDS = [f"w{number}" for number in range(20)]
@@ -78,9 +77,10 @@ def feed(broker, chance, expected, count):
     produce(broker, "text", lines)
 
 
+@harness.unsanitized
 def test_streams_count_words_exactly_once():
     """exactly_once_v2; kill -9 of the broker, of the program, of both, in the middle of it."""
-    chance, expected = random.Random(SEED), collections.Counter()
+    chance, expected = random.Random(harness.seed()), collections.Counter()
     kills = collections.Counter()
     with harness.Broker(SETTINGS, port=harness.free_port()) as broker:
         for topic in ("text", "counts"):
@@ -114,7 +114,7 @@ def test_streams_count_words_exactly_once():
         harness.wait_until(lambda: missing() <= 0, DONE_S, "all counts", every_s=0.5)
         app.check()
         assert counts(broker, "counts") == expected
-        print(f"# {dict(kills)} kills, {sum(expected.values())} words, each counted once; seed {SEED}")
+        print(f"# {dict(kills)} kills, {sum(expected.values())} words, each counted once")
         app.kill9()
 
 
@@ -122,7 +122,7 @@ def test_streams_count_words_exactly_once():
 
 def read_through_kills(name, *settings, instances=False):
     """Members come, die and come back, the broker is killed in the rebalances: every record is read."""
-    chance = random.Random(SEED)
+    chance = random.Random(harness.seed())
     with harness.Broker(SETTINGS, port=harness.free_port()) as broker:
         harness.millrace("topics", "create", "t", "-p", "6", broker=broker)
 
@@ -159,7 +159,7 @@ def read_through_kills(name, *settings, instances=False):
             more(100)
             harness.wait_until(all_read, DONE_S, f"the records of round {number}", every_s=0.2)
         print(f"# {name}: {ROUNDS} kills of the broker, {len(members)} members, {len(values)} records all read, "
-              f"{sum(len(one.lines()) for one in members) - len(values)} twice; seed {SEED}")
+              f"{sum(len(one.lines()) for one in members) - len(values)} twice")
         for one in members:
             one.kill9()
 
@@ -168,18 +168,22 @@ CLASSIC = ("group.protocol=classic", "session.timeout.ms=6000", "heartbeat.inter
 ASSIGNOR = "partition.assignment.strategy=org.apache.kafka.clients.consumer."
 
 
+@jvm.long_only
 def test_eager_readers():
     read_through_kills("eager", *CLASSIC, f"{ASSIGNOR}RangeAssignor")
 
 
+@jvm.long_only
 def test_cooperative_readers():
     read_through_kills("cooperative", *CLASSIC, f"{ASSIGNOR}CooperativeStickyAssignor")
 
 
+@jvm.long_only
 def test_static_readers():
     read_through_kills("static", *CLASSIC, f"{ASSIGNOR}CooperativeStickyAssignor", instances=True)
 
 
+@jvm.long_only
 def test_readers_of_the_newer_protocol():
     read_through_kills("group.protocol=consumer", "group.protocol=consumer")
 

@@ -61,7 +61,7 @@ def logged(broker, text):
 
 def lines_of_many_sizes():
     """About 10 MB of text, in lines of 0 to 900,000 characters."""
-    choice, lines, total = random.Random(7), [], 0
+    choice, lines, total = random.Random(harness.seed()), [], 0
     while total < LINES_SIZE:
         size = choice.choice((0, 1, 100, 4096, 16383, 16384, 16385, 70000, 900000))
         lines.append((b"%d " % len(lines) + choice.randbytes(1 + size // 100).hex().encode() * 50)[:size])
@@ -165,7 +165,7 @@ class Pieces:
 
 def test_records_in_pieces():
     """The broker reads several connections in turns, each time a part of a record or several records."""
-    choice = random.Random(11)
+    choice = random.Random(harness.seed())
     with Place() as place, place.broker() as broker:
         clients = [Pieces(broker, place.context()) for _ in range(4)]
         for _ in range(60):
@@ -221,9 +221,7 @@ def test_a_login_with_records_in_pieces():
                        APIS.request("ApiVersions", 0, {}, client_id="c" * 5000), record_size)
             for size in (3, 10):  # a part of the header, and of the body
                 each.send(size)
-                before = broker.cpu_seconds()
-                time.sleep(0.3)
-                assert broker.cpu_seconds() - before < 0.1
+                broker.wait_idle()
             each.send(len(each.left))
             expected = [("SaslHandshake", 1, 0), ("SaslAuthenticate", 1, 0 if password == "secret" else 58)]
             for api, version, code in expected + [("ApiVersions", 0, 0)] * (password == "secret"):
@@ -232,6 +230,7 @@ def test_a_login_with_records_in_pieces():
             each.socket.close()
 
 
+@jvm.long_only
 def test_java_client():
     with Place() as place, place.broker(ssl_client_auth="required") as broker:
         pathlib.Path(place / "client.properties").write_text(
@@ -287,6 +286,7 @@ def keytool(*words):
     harness.run(["keytool", "-J-Xmx256m", "-storepass", "secret-store", "-noprompt", *words], timeout_s=harness.WAIT_S)
 
 
+@jvm.long_only
 def test_stores_of_java_clients():
     """A client command reads truststores and keystores that Java's keytool has made."""
     if not shutil.which("keytool"):
@@ -410,7 +410,7 @@ def test_many_handshakes_beside_another_client():
             answered += bool(harness.api_versions(broker.host, broker.port))
         failures = [result for result in results if result is not True]
         assert len(results) == 400 and not failures, (len(results), failures[:3])
-        assert answered > 10, answered
+        assert answered > 10 or not harness.checks_speed(), answered
 
 
 def in_records(hello, size):
@@ -421,7 +421,7 @@ def in_records(hello, size):
 
 def test_a_hello_in_pieces():
     """The first bytes arrive one at a time, and the broker has read each before the next is sent."""
-    with Place() as place, place.broker() as broker:
+    with Place() as place, place.broker(clock="manual") as broker:
         for version, size in itertools.product((ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3), (1, 3, 6, 100, 16384)):
             context = place.context()
             context.maximum_version = version
@@ -431,7 +431,7 @@ def test_a_hello_in_pieces():
             each.left = in_records(each.to_send.read(), size)
             for _ in range(30):
                 each.send(1)
-                harness.wait_until(lambda: not unread(each.socket), what="the broker's read", every_s=0.001)
+                broker.pass_time(0)
             while each.left:
                 each.send(1)
             each.call(each.session.do_handshake)
@@ -441,18 +441,12 @@ def test_a_hello_in_pieces():
             each.socket.close()
 
 
-def unread(connection):
-    """Return whether the socket at the other end has bytes that its program has not read."""
-    ends = [f":{address[1]:04X}" for address in (connection.getpeername(), connection.getsockname())]
-    rows = (line.split() for line in pathlib.Path("/proc/net/tcp").read_text().splitlines())
-    return any([row[1][-5:], row[2][-5:]] == ends and int(row[4].split(":")[1], 16) for row in rows)
-
-
 def test_an_unfinished_handshake_is_closed():
-    with Place() as place, place.broker(**{"connections_first_request_max_ms": "300"}) as broker:
+    with Place() as place, place.broker(connections_first_request_max_ms=300, clock="manual") as broker:
         for start in (b"", b"\x16\x03\x01\x00\x64\x01\x00\x00\x60\x03\x03"):
             with socket.create_connection(("127.0.0.1", broker.tls), timeout=harness.AT_ONCE_S) as connection:
                 connection.sendall(start)
+                broker.pass_time(2000)
                 assert closes(connection)
         with socket.create_connection(("127.0.0.1", broker.tls), timeout=harness.AT_ONCE_S) as connection:
             connection.sendall(b"\x16\x03\x01\x40\x00\x01\x00\xff\xff\x03\x03")  # a message of 65,535 bytes

@@ -55,6 +55,7 @@ def trusted_by_broker(place, name, password):
     return " ".join(sorted(line for line in lines if line.startswith("CN=")))
 
 
+@jvm.long_only
 def test_the_broker_trusts_what_java_trusts():
     with Place() as place:
         cases = [(name, password) for name in make_stores(place) for password in (STORE, None)]
@@ -83,16 +84,18 @@ def connects(place, broker, *lines):
     """Return whether a client command and the benchmark get answers with these properties."""
     file = place.path / "client.properties"
     file.write_text("\n".join([f"bootstrap.servers=127.0.0.1:{broker.tls}", "security.protocol=SSL", *lines]))
-    results = [harness.millrace(*words, "--command-config", file, check=False)
-               for words in (["topics", "list", "--timeout", "3"], ["bench", "produce", "-n", "1"])]
-    assert [done.returncode for done in results] in ([0, 0], [3, 1]), results
-    return results[0].returncode == 0
+    bench = harness.millrace("bench", "produce", "-n", "1", "--command-config", file, check=False)
+    timeout_s = 3 if bench.returncode else harness.WAIT_S  # after a refusal, librdkafka tries again until then
+    listed = harness.millrace("topics", "list", "--timeout", timeout_s, "--command-config", file, check=False)
+    assert (listed.returncode, bench.returncode) in ((0, 0), (3, 1)), (listed, bench)
+    return bench.returncode == 0
 
 
 def store_keys(kind, path):
     return [f"ssl.{kind}.location={path}", f"ssl.{kind}.password={STORE}"]
 
 
+@jvm.long_only
 def test_one_file_as_both_stores_of_the_broker():
     """Other customers of the authority that has issued the broker's certificate are not let in."""
     with Place() as place:
@@ -107,6 +110,7 @@ def test_one_file_as_both_stores_of_the_broker():
                 assert not connects(place, broker, trust, f"ssl.keystore.location={stranger}"), name
 
 
+@jvm.long_only
 def test_stores_of_the_commands():
     with Place() as place:
         passwords = make_stores(place)

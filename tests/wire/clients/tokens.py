@@ -41,7 +41,8 @@ def test_unsigned_tokens_of_librdkafka():
     words = ["-X", "security.protocol=SASL_PLAINTEXT", "-X", "sasl.mechanisms=OAUTHBEARER",
              "-X", "enable.sasl.oauthbearer.unsecure.jwt=true", "-X", "sasl.oauthbearer.config=principal=ada"]
     with Issuer() as issuer, issuer.broker() as broker:
-        done = harness.run(["kcat", "-b", broker.bootstrap, *words, "-L", "-m", "2"], check=False)
+        done = harness.run(["kcat", "-b", broker.bootstrap, *words, "-L", "-m", harness.WAIT_S], check=False,
+                           until=b"invalid_token")
         assert done.returncode and b"invalid_token" in done.stderr, done
 
 
@@ -86,6 +87,7 @@ def java(name, *words, directory, token):
     return [program, *allowed, *rest, "--command-config", settings]
 
 
+@jvm.long_only
 def test_java_client():
     with Issuer() as issuer, issuer.broker() as broker:
         words = ["TopicCommand", "--list", "--bootstrap-server", broker.bootstrap]
@@ -95,6 +97,7 @@ def test_java_client():
         assert done.returncode and b'{"status":"invalid_token"}' in done.stdout + done.stderr, done
 
 
+@jvm.long_only
 def test_a_java_client_outlives_its_token():
     """A token of 8 s: the producer logs in again on the same connection, and loses no record."""
     with Issuer() as issuer, issuer.broker() as broker:

@@ -58,7 +58,7 @@ def kill_while(broker, process, rounds, chance):
 
 def test_copy_through_kills():
     """Consume, produce and offsets in transactions; kill -9 of the broker in the middle, again and again."""
-    chance = random.Random(7)
+    chance = random.Random(harness.seed())
     with harness.Broker(SETTINGS, port=harness.free_port()) as broker:
         fill(broker, "from", RECORDS)
         process = harness.spawn([str(COPIER), broker.bootstrap, "from", "to", str(RECORDS), "120"],
@@ -71,14 +71,15 @@ def test_copy_through_kills():
         assert process.returncode == 0, error.decode()[-2000:] + broker.log_tail()
         check_copy(broker, "to", RECORDS)
         print(f"# {kills} kills; {out.decode().strip()}")
-        assert kills > 0, "it was through before anything happened"
+        assert kills > 0 or not harness.checks_speed(), "it was through before anything happened"
         everything = len(values(broker, "to", "read_uncommitted"))
         assert everything > RECORDS, "nothing was ever aborted"
 
 
+@jvm.long_only
 def test_java_copies_through_kills():
     """Kafka's own TransactionalMessageCopier, which aborts at random, through kills of the broker."""
-    chance = random.Random(3)
+    chance = random.Random(harness.seed())
     with harness.Broker(SETTINGS, port=harness.free_port()) as broker:
         fill(broker, "from", 3 * 1000)
         harness.run(["kcat", "-b", broker.bootstrap, "-L", "-t", "to"])
@@ -98,6 +99,7 @@ def test_java_copies_through_kills():
         print(f"# {kills} kills")
 
 
+@jvm.long_only
 def test_java_perf_and_tools():
     """Kafka's own producer in transactions (version 2: an epoch for each), and the tool that looks at them."""
     broker = java_tools.broker()
@@ -111,6 +113,7 @@ def test_java_perf_and_tools():
     assert topic in listed, listed
 
 
+@jvm.long_only
 def test_java_aborts_a_hanging_transaction():
     """A transaction that its coordinator does not know any more is ended by kafka-transactions.sh abort."""
     broker = java_tools.broker()

@@ -68,8 +68,7 @@ def receive(broker, topic):
 
 
 def test_volume_through_kcat():
-    seed = random.SystemRandom().randrange(1 << 32)
-    print(f"# {RECORDS} records each, seed {seed}", flush=True)
+    seed = harness.seed()
     for size in SIZES:
         for number, codec in enumerate(CODECS):
             with harness.Broker() as broker:

@@ -6,12 +6,13 @@ Small here; the long command of tests/README.md: BIG_MB=10240 BIG_PARTITIONS=100
 The log is written in batches of about 1 MB through many partitions at once, the last of them as small
 batches into every partition, and the broker is killed while more is on its way. From the start on the clock
 runs until every partition has acknowledged a batch and given it out again: within a second, whatever the
-size of the log. Before and after, the high watermarks are compared: no partition may have less than was
-acknowledged.
+size of the log (asserted at the long level). Before and after, the high watermarks are compared: no partition may
+have less than was acknowledged.
 """
 
 import os
 import pathlib
+import random
 import shutil
 import socket
 import sys
@@ -23,11 +24,10 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 import harness
 import probe
 
-MB = int(os.environ.get("BIG_MB", "256"))
+MB = int(os.environ.get("BIG_MB", 256 if harness.LONG else 64))
 PARTITIONS = int(os.environ.get("BIG_PARTITIONS", "200"))
 ROUNDS = int(os.environ.get("BIG_ROUNDS", "3"))
 RESTART_MAX_MS = 1000
-SANITIZED = harness.is_sanitized()
 TOPIC = "big"
 IN_A_REQUEST = 8
 RECORD_KB = 1000
@@ -35,7 +35,7 @@ RECORD_KB = 1000
 
 def fill(broker):
     """MB of batches, round robin; {partition: end offset} of what was acknowledged."""
-    data = probe.batch([os.urandom(1000) * RECORD_KB])
+    data = probe.batch([random.Random(harness.seed()).randbytes(1000) * RECORD_KB])
     ends = {}
     with socket.create_connection((broker.host, broker.port), timeout=60) as connection:
         for number in range(0, MB, IN_A_REQUEST):
@@ -88,6 +88,7 @@ def serve_all(broker, value):
 def kill_and_serve(broker, ends, number):
     load = Load(broker, ends)
     load.start()
+    harness.wait_until(lambda: load.requests, what="the first small batches")
     time.sleep(1.5 if number else 0.3)
     broker.kill9()
     load.join()
@@ -103,7 +104,7 @@ def kill_and_serve(broker, ends, number):
     ends.update({p: offset + 1 for p, offset in offsets.items()})
     print(f"# kill {number + 1} after {load.requests} more requests: first answer {answered:.0f} ms, "
           f"all {PARTITIONS} partitions acknowledged and fetched {took:.0f} ms ({cpu:.0f} ms of CPU)", flush=True)
-    return took, cpu
+    return took
 
 
 def test_big_restart():
@@ -118,12 +119,9 @@ def test_big_restart():
             used = sum(f.stat().st_size for f in broker.data.glob("*/*.log"))
             print(f"# {used >> 20} MiB in segments")
             broker.kill9()
-        if harness.is_busy():
-            print(f"# load average {os.getloadavg()[0]:.0f}: judged by CPU time, not by the clock on the wall")
-        # A long run has the machine to itself; in the check one start of several must have had.
-        column = [cpu if harness.is_busy() else took for took, cpu in times]
-        worst = max(column) if MB >= 10240 else min(column)
-        assert SANITIZED or worst <= RESTART_MAX_MS, f"{times}"
+        # A run with 10 GB has the machine to itself; beside other tests, one start of several must be fast.
+        worst = max(times) if MB >= 10240 else min(times)
+        assert worst <= RESTART_MAX_MS or not harness.checks_speed(), times
     finally:
         shutil.rmtree(where, ignore_errors=True)
 

@@ -9,7 +9,7 @@ one random file changed, `millrace storage check`, a start, and everything is re
     or the start is refused, the log says why, and `storage check` says so (exit 1);
     or a Fetch answers CORRUPT_MESSAGE for a batch, and `storage check` names its offsets.
 
-FLIPS=500 is the long run; SEED=N repeats one.
+FLIPS=500 is the long run.
 """
 
 import json
@@ -27,7 +27,6 @@ import harness
 import probe
 
 FLIPS = int(os.environ.get("FLIPS", 25))
-SEED = int(os.environ.get("SEED", random.SystemRandom().randrange(1 << 32)))
 SETTINGS = {"wal.file.bytes": 1 << 20, "checkpoint.interval.ms": 1000}
 CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]
 CORRUPT_MESSAGE, OUT_OF_RANGE = 2, 1
@@ -209,13 +208,13 @@ def try_flip(healthy, known, offsets, scratch, chance, counts):
         expect(damaged == 0 or code == 1, f"{damaged} batches are damaged and storage check ends with {code}")
         counts["damaged" if damaged else "of no use" if code == 0 else "only told"] += 1
     except harness.Failed as problem:
-        raise harness.Failed(f"SEED={SEED}: {what}: {problem}") from None
+        raise harness.Failed(f"{what}: {problem}") from None
     finally:
         broker.kill9()
 
 
 def run(clean):
-    chance = random.Random(f"{SEED} {clean}")
+    chance = random.Random(f"{harness.seed()} {clean}")
     counts = dict.fromkeys(["of no use", "damaged", "refused", "only told"], 0)
     with tempfile.TemporaryDirectory(prefix="millrace-wire-") as directory:
         healthy, known, offsets = make(directory, clean)
@@ -224,7 +223,7 @@ def run(clean):
         count = FLIPS - FLIPS // 2 if clean else FLIPS // 2
         for _ in range(count):
             try_flip(healthy, known, offsets, pathlib.Path(directory) / "copy", chance, counts)
-    print(f"# SEED={SEED}: {count} flips after {'a clean stop' if clean else 'kill -9'}: {counts}")
+    print(f"# {count} flips after {'a clean stop' if clean else 'kill -9'}: {counts}")
 
 
 def test_check_is_of_a_broker_that_is_stopped():

@@ -35,7 +35,7 @@ class Writer:
     def __init__(self, broker, topic, codec="none"):
         self.broker, self.topic, self.codec = broker, topic, codec
         self.newest, self.number = {}, 0
-        self.dice = random.Random(7)
+        self.dice = random.Random(harness.seed())
 
     def write(self, count, delete_every=50):
         """`count` records through kcat, each acknowledged when it returns."""
@@ -120,22 +120,18 @@ def test_tombstones_go_after_their_time():
         create(broker, "t", "--config", "delete.retention.ms=1000")
         writer = Writer(broker, "t")
         writer.write(3000)
-        for key in [f"key{number}" for number in range(0, KEYS, 2)]:
-            writer.newest[key] = None
+        deleted = [f"gone{number}" for number in range(KEYS // 2)]  # the writer never writes these keys again
+        harness.kcat(broker, "-P", "-t", "t", "-p", "0", "-K", "|", input="".join(f"{key}|1\n" for key in deleted))
+        writer.newest.update(dict.fromkeys(deleted))
         harness.run(["kcat", "-b", broker.bootstrap, "-P", "-t", "t", "-p", "0", "-K", "|", "-Z"],
-                    input="".join(f"key{number}|\n" for number in range(0, KEYS, 2)).encode())
-        deadline = time.monotonic() + 90
-        while True:
+                    input="".join(f"{key}|\n" for key in deleted).encode())
+
+        def are_gone():
             writer.write(1500, delete_every=0)  # dirt, and the segment rolls
-            time.sleep(0.5)
             check(writer)
             table, _ = consume(broker, "t")
-            gone = sum(writer.newest[key] is None and key not in table for key in writer.newest)
-            deleted = sum(number is None for number in writer.newest.values())
-            if gone == deleted:
-                break
-            assert time.monotonic() < deadline, f"{gone} of {deleted} deleted keys are gone"
-        print(f"# {deleted} deleted keys left no trace", flush=True)
+            return not any(number is None and key in table for key, number in writer.newest.items())
+        harness.wait_until(are_gone, harness.RUN_S, "no trace of deleted keys", every_s=0.5)
 
 
 def test_compacted_and_deleted():
@@ -172,9 +168,7 @@ def test_null_keys_are_refused():
 
 
 def test_kill9_while_compacting():
-    seed = random.SystemRandom().randrange(1 << 32)
-    print(f"# {ROUNDS} kills, seed {seed}", flush=True)
-    dice = random.Random(seed)
+    dice = random.Random(harness.seed())
     with harness.Broker(settings=SETTINGS) as broker:
         create(broker, "k")
         writer = Writer(broker, "k")
@@ -190,9 +184,9 @@ def test_kill9_while_compacting():
                            what="what the kills left behind to be cleared up")
 
 
+@jvm.long_only
 def test_kafkas_tool_reads_compacted_segments():
     """DumpLogSegments of Apache Kafka, when KAFKA_LIBS says where its jars are."""
-    jvm.tool("DumpLogSegments")  # skips at once where there is none
     with harness.Broker(settings=SETTINGS) as broker:
         create(broker, "d")
         writer = Writer(broker, "d", "zstd")

@@ -85,4 +85,4 @@ def test_kafkas_dump_reads_our_segments():
 
 
 if __name__ == "__main__":
-    harness.main(globals())
+    harness.main(globals(), jvm.long_only)

@@ -1,6 +1,6 @@
 /*
  * fail_call - an LD_PRELOAD library that makes the k-th system call on files in a directory fail,
- * or slows reads down.
+ * or makes reads wait.
  *
  *   FAIL_DIR     the directory: a call is counted if its path or the file of its descriptor is in
  *                this directory
@@ -9,9 +9,7 @@
  *                bytes, other calls fail with EIO
  *   FAIL_CALLS   the names of the calls to count, separated by commas; not set: all
  *   FAIL_STATE   a file that contains a struct state: the number of counted calls, the call that
- *                has failed, and the offset of the wall clock
- *   FAIL_SLOW_MS every preadv2 of a segment (.log) takes this many milliseconds, like a slow disk
- *                without a cache; with RWF_NOWAIT it fails with EAGAIN
+ *                has failed, the offset of the wall clock, and whether reads wait
  *
  * With _FILE_OFFSET_BITS=64 (set by meson) the compiler replaces the function names below by their
  * 64-bit variants, such as open64. It does so in this library and in the broker.
@@ -35,12 +33,15 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { FDS_MAX = 32768, WHAT_SIZE = 240, SHORT = -1 };
+enum { FDS_MAX = 32768, WHAT_SIZE = 240, SHORT = -1, HOLD_POLL_US = 1000 };
 
 struct state {
     _Atomic uint64_t count, failed;
     char what[WHAT_SIZE];
     _Atomic int64_t wall_s; /* number of seconds that clock_gettime adds to CLOCK_REALTIME */
+    /* While `hold` is set, every preadv2 of a segment (.log) waits, like on a slow disk without a
+     * cache; with RWF_NOWAIT it fails with EAGAIN. `held` is the number of reads that wait. */
+    _Atomic int64_t hold, held;
 };
 
 static struct {
@@ -48,7 +49,6 @@ static struct {
     size_t dir_len;
     uint64_t at;
     int with; /* errno of the failing call, or SHORT */
-    long slow_ms;
     struct state *state;
     atomic_bool ours[FDS_MAX];
 } fail;
@@ -70,14 +70,12 @@ static int error_named(const char *name)
 __attribute__((constructor)) static void begin(void)
 {
     static struct state none;
-    const char *at = getenv("FAIL_AT"), *path = getenv("FAIL_STATE"),
-               *slow = getenv("FAIL_SLOW_MS");
+    const char *at = getenv("FAIL_AT"), *path = getenv("FAIL_STATE");
     fail.dir = getenv("FAIL_DIR");
     fail.dir_len = fail.dir ? strlen(fail.dir) : 0;
     fail.calls = getenv("FAIL_CALLS");
     fail.at = at ? strtoull(at, NULL, 10) : 0;
     fail.with = error_named(getenv("FAIL_WITH"));
-    fail.slow_ms = slow ? strtol(slow, NULL, 10) : 0;
     fail.state = &none;
     int fd = path ? open(path, O_RDWR | O_CLOEXEC) : -1;
     if (fd < 0)
@@ -233,14 +231,16 @@ ssize_t pwritev2(int fd, const struct iovec *iov, int count, off_t position, int
 static bool slow(int fd, int flags)
 {
     char name[WHAT_SIZE];
-    if (fail.slow_ms == 0 || !fd_counts(fd) || !strstr(name_of(fd, name), ".log"))
+    if (!atomic_load(&fail.state->hold) || !fd_counts(fd) || !strstr(name_of(fd, name), ".log"))
         return false;
     if (flags & RWF_NOWAIT) {
         errno = EAGAIN;
         return true;
     }
-    struct timespec wait = { fail.slow_ms / 1000, fail.slow_ms % 1000 * 1000000 };
-    (void)nanosleep(&wait, NULL);
+    atomic_fetch_add(&fail.state->held, 1);
+    while (atomic_load(&fail.state->hold))
+        (void)usleep(HOLD_POLL_US);
+    atomic_fetch_sub(&fail.state->held, 1);
     return false;
 }
 

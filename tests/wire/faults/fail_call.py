@@ -148,11 +148,10 @@ def chosen(count, dice):
 
 def sweep(error):
     preload.need()
-    seed = random.SystemRandom().randrange(1 << 32)
     count, _, code = run(0, error)
     assert code == 0, f"without a failure: ended with {code}"
     ends, calls = {}, {}
-    for at in chosen(count, random.Random(seed)):
+    for at in chosen(count, random.Random(f"{harness.seed()} {error}")):
         _, failed, code = run(at, error)
         if not failed:  # threads: fewer calls than the time before
             continue
@@ -162,7 +161,7 @@ def sweep(error):
     words = {0: "went on", 1: "ended with an error", -signal.SIGABRT: "fail-stop"}
     print(f"# {error}: {count} calls, {sum(ends.values())} failed: " +
           ", ".join(f"{words[code]} {ends[code]}" for code in sorted(ends)) +
-          "; " + ", ".join(f"{name} {calls[name]}" for name in sorted(calls)) + f"; seed {seed}", flush=True)
+          "; " + ", ".join(f"{name} {calls[name]}" for name in sorted(calls)), flush=True)
     assert ends, "nothing failed"
 
 
@@ -187,4 +186,4 @@ def test_short():
 
 
 if __name__ == "__main__":
-    harness.main(globals())
+    harness.main(globals(), harness.unsanitized)

@@ -6,13 +6,12 @@ recovers with everything acknowledged. Some of these take no O_DIRECT or no fall
 full: produce is refused with KAFKA_STORAGE_ERROR (which clients try again), everything else works, and
 after a topic was deleted records are taken again, without a restart. A kill -9 of a broker on a full disk is
 recovered from, too: it keeps a reserve for that. So is a disk that other files fill.
-
-Some of it here; the long command of tests/README.md: FS_LONG=1 tests/wire/faults/file_systems.py
 """
 
 import errno
 import os
 import pathlib
+import random
 import sys
 import time
 
@@ -21,17 +20,11 @@ import harness
 import ledger
 import mounts
 
-LONG = bool(os.environ.get("FS_LONG"))
-UNIT_TESTS = ["test_disk", "test_storage_faults"] + (["test_storage"] if LONG else [])
+UNIT_TESTS = ["test_disk", "test_storage_faults", "test_storage"]
 SETTINGS = {"wal.file.bytes": 1 << 20, "wal.files.max": 4, "log.segment.bytes": 1 << 20,
             "wal.writeback.age.ms": 20, "checkpoint.interval.ms": 100, "log.segment.delete.delay.ms": 0}
 SIZE_MB = {"tmpfs": 64, "overlay": 64, "ext4": 64, "xfs": 400, "btrfs": 128}  # xfs wants 300 at least
 FULL_S = 45  # btrfs frees the space of deleted files with its next commit, within 30 s
-
-
-def only_long():
-    if not LONG:
-        raise harness.Skip("FS_LONG=1 runs it")
 
 
 def units_on(directory):
@@ -87,12 +80,10 @@ def test_ramfs():
 
 def test_ext2():
     """No fallocate, no journal."""
-    only_long()
     storage_on("ext2")
 
 
 def test_overlay():
-    only_long()
     storage_on("overlay")
 
 
@@ -101,12 +92,10 @@ def test_xfs():
 
 
 def test_btrfs():
-    only_long()
     storage_on("btrfs")
 
 
 def test_ext4():
-    only_long()
     storage_on("ext4")
 
 
@@ -202,12 +191,13 @@ def full(kind, reserve, in_place=True):
 
 
 def eat(path):
-    """Write until nothing fits any more."""
+    """Write until nothing fits any more. The bytes are random, so that a file system can't compress them."""
+    dice = random.Random(harness.seed())
     with open(path, "wb", buffering=0) as file:
         for size in (1 << 20, 4096):
             try:
                 while True:
-                    file.write(os.urandom(size))
+                    file.write(dice.randbytes(size))
                     os.fdatasync(file.fileno())
             except OSError as error:
                 assert error.errno == errno.ENOSPC, error
@@ -245,12 +235,10 @@ def filled_by_others(kind, in_place=True):
 
 
 def test_filled_by_others_ext4():
-    only_long()
     filled_by_others("ext4")
 
 
 def test_filled_by_others_btrfs():
-    only_long()
     filled_by_others("btrfs")
 
 
@@ -279,9 +267,8 @@ def test_full_btrfs_with_copy_on_write():
 
 
 def test_full_xfs():
-    only_long()
     full("xfs", 0)
 
 
 if __name__ == "__main__":
-    harness.main(globals())
+    harness.main(globals(), harness.long_only)

@@ -1,6 +1,6 @@
 """hardship.py - too few descriptors, a wall clock that jumps, a disk that is slow to read.
 
-With fail_call.c below the broker: it sets the clock, and makes every read that may wait take long.
+With fail_call.c below the broker: it sets the clock, and makes reads of segments wait.
 """
 
 import os
@@ -8,7 +8,6 @@ import pathlib
 import socket
 import sys
 import threading
-import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 import harness
@@ -16,8 +15,6 @@ import ledger
 import preload
 import probe
 
-SLOW_MS = 1000
-ANSWER_MAX_MS = 800  # of a client that asks for nothing cold, while others wait for the disk
 DAY_S = 86400
 
 
@@ -85,6 +82,7 @@ def test_more_clients_than_descriptors():
 
 # ---- the wall clock -----------------------------------------------------------------------------
 
+@harness.unsanitized
 def test_clock_jumps():
     preload.need()
     with harness.Broker(start=False, settings={"log.retention.ms": -1, "log.roll.ms": 3600000,
@@ -96,16 +94,14 @@ def test_clock_jumps():
         book = ledger.Ledger()
         book.connect(broker)
         book.create("t", 1)
-        for jump in (0, 3 * DAY_S, -3 * DAY_S, 20 * 365 * DAY_S, -20 * 365 * DAY_S, 3600, 0):
+        for jumps, jump in enumerate((0, 3 * DAY_S, -3 * DAY_S, 20 * 365 * DAY_S, -20 * 365 * DAY_S, 3600, 0)):
             shim.set_wall(jump)
-            began = time.monotonic()
             for _ in range(5):
                 offset = book.produce("t", 0, 3000)
             book.commit("g", "t", 0, offset)
-            time.sleep(0.12)
+            harness.wait_until(lambda: broker.log_text().count("the system's clock was set") == jumps, what="a line")
             count = len(book.read("t", 0))
             assert count == book.acked_count(), f"jump of {jump} s: {count} of {book.acked_count()}"
-            assert time.monotonic() - began < harness.AT_ONCE_S, f"jump of {jump} s: slow"
         assert broker.log_text().count("the system's clock was set forward") == 3, broker.log_tail()
         assert broker.log_text().count("the system's clock was set back") == 3, broker.log_tail()
         broker.restart(crash=True)
@@ -124,26 +120,31 @@ class Cold(threading.Thread):
     def __init__(self, broker, partition, offset):
         super().__init__(daemon=True)
         self.broker, self.partition, self.offset = broker, partition, offset
-        self.took_s, self.got = 0, b""
+        self.got = b""
 
     def run(self):
         with socket.create_connection((self.broker.host, self.broker.port), timeout=60) as connection:
-            began = time.monotonic()
             error, _, self.got = probe.fetch(connection, "cold", self.partition, self.offset, 100_000, 0)  # one batch
             assert error == 0
-            self.took_s = time.monotonic() - began
 
 
-def slowest_ms(broker, until, do):
-    worst = 0
-    while until():
-        began = time.monotonic()
-        do()
-        worst = max(worst, (time.monotonic() - began) * 1000)
-        time.sleep(0.002)
-    return worst
+def read_cold(broker, shim, offset, meanwhile):
+    """Fetch a batch of each partition, and call meanwhile() while the disk does not answer."""
+    shim.hold_reads(True)
+    readers = [Cold(broker, partition, offset) for partition in range(8)]
+    for reader in readers:
+        reader.start()
+    harness.wait_until(shim.held_reads, what="a read that waits for the disk")
+    for _ in range(50):
+        meanwhile()
+    assert all(reader.is_alive() for reader in readers), "a read was not cold"
+    shim.hold_reads(False)
+    for reader in readers:
+        reader.join()
+    assert all(len(reader.got) > 500_000 for reader in readers), [len(reader.got) for reader in readers]
 
 
+@harness.unsanitized
 def test_cold_reads_do_not_stop_the_loop():
     preload.need()
     with harness.Broker(start=False, settings={"wal.writeback.age.ms": 20}, arguments=["--disk=plain"]) as broker:
@@ -157,29 +158,14 @@ def test_cold_reads_do_not_stop_the_loop():
                 book.produce("cold", partition, 500_000)
         broker.stop()
         shim = preload.Shim(broker.directory, 0, "EIO")
-        broker.env = {**shim.env, "FAIL_SLOW_MS": str(SLOW_MS)}
+        broker.env = shim.env
         broker.start()
         book.connect(broker)
-        book.produce("warm", 0)  # the disk is slow for the start, too: everything is up
-        readers = [Cold(broker, partition, 0) for partition in range(8)]
-        for reader in readers:
-            reader.start()
-        time.sleep(0.05)
-        waiting = lambda: any(reader.is_alive() for reader in readers)
+        book.produce("warm", 0)
         with socket.create_connection((broker.host, broker.port), timeout=harness.WAIT_S) as connection:
-            asked = slowest_ms(broker, waiting, lambda: harness.request(connection, 18, 0, b""))
-        took = [reader.took_s * 1000 for reader in readers]
-        assert all(len(reader.got) > 500_000 for reader in readers), [len(reader.got) for reader in readers]
-        assert min(took) >= SLOW_MS, f"nothing was cold: {took}"
+            read_cold(broker, shim, 0, lambda: harness.request(connection, 18, 0, b""))
         # Now the file is open and the place of the next batch known: the loop itself asks for it, without waiting.
-        again = [Cold(broker, partition, 1) for partition in range(8)]
-        for reader in again:
-            reader.start()
-        waiting = lambda: any(reader.is_alive() for reader in again)
-        produced = slowest_ms(broker, waiting, lambda: book.produce("warm", 0))
-        print(f"# 8 cold fetches took {min(took):.0f} to {max(took):.0f} ms; meanwhile the slowest ApiVersions "
-              f"{asked:.1f} ms, the slowest produce {produced:.1f} ms", flush=True)
-        assert max(asked, produced) < ANSWER_MAX_MS
+        read_cold(broker, shim, 1, lambda: book.produce("warm", 0))
         broker.kill9()
 
 

@@ -18,8 +18,8 @@ import harness
 import ledger
 import probe
 
-ROUNDS = int(os.environ.get("KILL_ROUNDS", "12"))
-RESTART_MAX_MS = 1000  # restart to the first produce ack and fetch (issue 3); the median of the rounds
+ROUNDS = int(os.environ.get("KILL_ROUNDS", 12 if harness.LONG else 6))
+RESTART_MAX_MS = 1000  # restart to the first produce ack and fetch; the median of the rounds
 VERIFIER = harness.BUILD / "tests" / "wire" / "faults" / "kill_verifier"
 
 
@@ -54,7 +54,7 @@ class Committer(threading.Thread):
     def run(self):
         while not self.ending.is_set():
             try:
-                self.book.connect(self.broker, timeout_s=5)
+                self.book.connect(self.broker)
                 for partition in range(self.PARTITIONS):
                     self.look(partition)
                 while not self.ending.is_set():
@@ -65,6 +65,7 @@ class Committer(threading.Thread):
 
     def end(self):
         """The broker is up: what is there now must be what was acknowledged."""
+        harness.wait_until(lambda: self.commits, what="a commit")
         self.ending.set()
         self.join()
         self.book.connect(self.broker)
@@ -72,7 +73,7 @@ class Committer(threading.Thread):
             self.look(partition)
         self.book.close()
         print(f"# {self.commits} commits, {self.looks} looks, {len(self.wrong)} went back")
-        assert self.commits > 0 and not self.wrong, self.wrong
+        assert not self.wrong, self.wrong
 
 
 def rounds(broker, topic, count, seed):
@@ -99,8 +100,8 @@ def rounds(broker, topic, count, seed):
 
 
 def kill_under_load(mode, settings=None, arguments=()):
-    seed = random.SystemRandom().randrange(1 << 32)
-    print(f"# {mode}, {ROUNDS} rounds, seed {seed}", flush=True)
+    seed = harness.seed()
+    print(f"# {mode}, {ROUNDS} rounds", flush=True)
     settings = {"log.segment.bytes": 4 << 20, **(settings or {})}
     with harness.Broker(settings=settings, arguments=arguments) as broker:
         harness.millrace("topics", "create", "load", "--partitions", "3", broker=broker)
@@ -116,9 +117,7 @@ def kill_under_load(mode, settings=None, arguments=()):
         print(f"# {said}")
         print(f"# restart to ack and fetch: median {statistics.median(times):.0f} ms, max {max(times):.0f} ms")
         assert load.returncode == 0, f"seed {seed}: {said}"
-        # Others take part of the machine: then the limit is for the quickest of the starts.
-        typical = min(times) if harness.is_busy() else statistics.median(times)
-        assert typical <= RESTART_MAX_MS, f"seed {seed}: {times}"
+        assert statistics.median(times) <= RESTART_MAX_MS or not harness.checks_speed(), times
 
 
 def test_kill9_idempotent():

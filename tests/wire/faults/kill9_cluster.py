@@ -7,8 +7,8 @@ The faults: kill -9 of a copy; of a second one during the takeover; a copy that 
 and then continues as a zombie; kill -9 of the broker.
 
 KILL_ROUNDS is the number of killed copies, KILL_BROKER that of killed brokers, KILL_RECORDS that of all records. The
-cluster is a Millrace broker, or Apache Kafka if KILL_KAFKA names a directory with its jars. KILL_SEED repeats the
-choices of a run. The long command is in tests/README.md.
+cluster is a Millrace broker, or Apache Kafka if KILL_KAFKA names a directory with its jars. The long command is in
+tests/README.md.
 """
 
 import contextlib
@@ -31,11 +31,12 @@ import apache_kafka
 import harness
 import kill9_hashtags
 import kill9_operators as operators
+import processors
 import runners
 
 ROUNDS = int(os.environ.get("KILL_ROUNDS", "3"))
 BROKER_ROUNDS = int(os.environ.get("KILL_BROKER", "1"))
-RECORDS = int(os.environ.get("KILL_RECORDS", "200000"))
+RECORDS = int(os.environ.get("KILL_RECORDS", 200000 if harness.LONG else 60000))
 COPIES = 3
 PARTITIONS = 3
 PIECES = 20         # of the records of a round
@@ -81,15 +82,13 @@ def create_topics(cluster) -> None:
 
 def undisturbed_results(files: dict[str, pathlib.Path]) -> dict[str, dict[bytes, str]]:
     """Return the results of the same plugins inside one broker."""
-    with harness.Broker({"durability": "os"}) as broker:
+    with harness.Broker({"durability": "os", "clock": "manual"}) as broker:
         create_topics(broker)
         for topic, path in files.items():
             harness.millrace("produce", topic, path, "-J", "-q", "-i", broker=broker, timeout_s=ROUND_S)
         for module in MODULES:
             harness.millrace("process", "load", plugin(module), *SETTINGS, broker=broker)
-        for _ in range(2):  # the first time, wc-count may not have seen the last records of wc-split
-            time.sleep(0.3)
-            harness.wait_until(lambda: operators.is_done(broker, len(PROCESSORS)), ROUND_S, "the reference", 0.2)
+        processors.finish(broker)
         return operators.results(broker, OUTPUTS)
 
 
@@ -174,19 +173,20 @@ class Run:
         self.takeovers_s: list[float] = []
         self.faults = self.faults_during_work = 0
 
-    def is_settled(self) -> bool:
-        """Return whether all copies are members of all groups, and have processed all records."""
+    def is_settled(self, members: int = COPIES) -> bool:
+        """Return whether so many copies are members of all groups, and have processed all records."""
         for copy in self.copies:
             copy.assert_runs()
         for name in PROCESSORS:
             group = runners.group(self.cluster, name)
             rows = runners.inputs(group)
-            if group["state"] != "Stable" or len(group["members"]) != COPIES or not rows or \
+            if group["state"] != "Stable" or len(group["members"]) != members or not rows or \
                     any(row["lag"] != 0 for row in rows):
                 return False
         return True
 
     def settle(self) -> None:
+        self.feed.wait_for_acknowledgements()
         for copy in self.copies:
             copy.start()
         harness.wait_until(self.is_settled, ROUND_S, "three copies that have processed all records", 0.3)
@@ -198,8 +198,8 @@ class Run:
 
     def hit(self, copy: Copy, number: int) -> tuple[float, dict[str, int]]:
         """Send a signal to a copy amid the records of a round. Return the time of the signal, and the copy's tasks."""
-        tasks, before = self.tasks(copy), self.dice.randrange(PIECES // 4, PIECES * 3 // 4)
-        assert tasks, f"{copy.name} has no task"
+        tasks = harness.wait_until(lambda: self.tasks(copy), ROUND_S, f"tasks for {copy.name}", 0.3)
+        before = self.dice.randrange(PIECES // 4, PIECES * 3 // 4)
         self.feed.send(before, PIECE_S)
         time.sleep(self.dice.uniform(0, PIECE_S))
         copy.send_signal(number)
@@ -210,7 +210,7 @@ class Run:
         self.feed.send(PIECES - before)
         return began, tasks
 
-    def wait_for_takeover(self, began: float, tasks: dict[str, int]) -> float:
+    def time_takeover(self, began: float, tasks: dict[str, int]) -> float:
         """Return the seconds from `began` until each of the tasks has written a further result."""
         time.sleep(max(0.0, began + 2 - time.monotonic()))  # a commit that the broker already had may still end
         readers = [harness.spawn([harness.MILLRACE, "consume", PROCESSORS[name], "-p", task, "--from", "end", "-f",
@@ -232,7 +232,8 @@ class Run:
         copy = self.dice.choice(self.copies)
         began, tasks = self.hit(copy, signal.SIGKILL)
         self.replace(copy)
-        self.takeovers_s.append(self.wait_for_takeover(began, tasks))
+        if harness.checks_speed():
+            self.takeovers_s.append(self.time_takeover(began, tasks))
 
     def kill_two_copies(self) -> None:
         """Kill a copy, and another one before the first is missed or while its tasks move."""
@@ -245,7 +246,9 @@ class Run:
 
     def make_zombie(self) -> None:
         copy = self.dice.choice(self.copies)
-        self.wait_for_takeover(*self.hit(copy, signal.SIGSTOP))
+        self.hit(copy, signal.SIGSTOP)
+        self.feed.wait_for_acknowledgements()
+        harness.wait_until(lambda: self.is_settled(COPIES - 1), ROUND_S, "two copies that have taken over", 0.3)
         copy.send_signal(signal.SIGCONT)
 
     def kill_broker(self) -> None:
@@ -293,9 +296,17 @@ def disturbed_run(cluster, files: dict[str, pathlib.Path], directory: pathlib.Pa
     return run
 
 
+def check_times(run: Run) -> None:
+    times = sorted(run.takeovers_s)
+    print(f"# from a kill to the next output of all tasks of the copy: {times[0]:.1f} to {times[-1]:.1f} s, median "
+          f"{statistics.median(times):.1f} s, {sum(one <= TAKEOVER_GOAL_S for one in times)} of {len(times)} within "
+          f"{TAKEOVER_GOAL_S} s")
+    assert run.faults_during_work > run.faults // 4, "too few faults fell into the work: raise KILL_RECORDS"
+    assert statistics.median(times) <= TAKEOVER_GOAL_S, times
+
+
 def test_results_equal_those_of_one_broker() -> None:
-    seed = int(os.environ.get("KILL_SEED", random.SystemRandom().randrange(1 << 32)))
-    print(f"# seed {seed}", flush=True)
+    seed = harness.seed()
     directory = pathlib.Path(tempfile.mkdtemp(prefix="millrace-cluster-"))
     print(f"# after a failure, inputs, logs, state and the data of the cluster stay in {directory}", flush=True)
     with contextlib.ExitStack() as stack:
@@ -306,17 +317,12 @@ def test_results_equal_those_of_one_broker() -> None:
         stack.callback(cluster.remove)
         run = disturbed_run(cluster, files, directory, random.Random(seed))
         crashed = operators.results(cluster, OUTPUTS)
-    times = sorted(run.takeovers_s)
     print(f"# {RECORDS} records, {ROUNDS} kills of copies, {BROKER_ROUNDS} of the broker; in {run.faults_during_work} "
           f"of {run.faults} rounds the copy had unprocessed records; "
           + ", ".join(f"{topic}: {len(keys)} keys" for topic, keys in calm.items()))
-    print(f"# from a kill to the next output of all tasks of the copy: {times[0]:.1f} to {times[-1]:.1f} s, median "
-          f"{statistics.median(times):.1f} s, {sum(one <= TAKEOVER_GOAL_S for one in times)} of {len(times)} within "
-          f"{TAKEOVER_GOAL_S} s")
     operators.assert_equal(calm, crashed, seed)
-    assert run.faults_during_work > run.faults // 4, "too few faults fell into the work: raise KILL_RECORDS"
-    if not harness.is_busy():
-        assert statistics.median(times) <= TAKEOVER_GOAL_S, times
+    if harness.checks_speed():
+        check_times(run)
     shutil.rmtree(directory)
 
 

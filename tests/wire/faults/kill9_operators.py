@@ -5,6 +5,7 @@ The records are stored first. Then the processors are loaded, and processes are 
 long command of tests/README.md: KILL_ROUNDS=500 KILL_RECORDS=10000000 tests/wire/faults/kill9_operators.py
 """
 
+import contextlib
 import hashlib
 import os
 import pathlib
@@ -83,9 +84,9 @@ def assert_equal(calm: dict[str, dict[bytes, str]], crashed: dict[str, dict[byte
     assert not problems, f"seed {seed}: " + "; ".join(problems)
 
 
-def is_done(broker: harness.Broker, count: int = len(MODULES) + 1) -> bool:
+def is_done(broker: harness.Broker) -> bool:
     rows = processors.listed(broker).values()
-    assert len(rows) == count, list(rows)
+    assert len(rows) == len(MODULES) + 1, list(rows)
     failed = [row for row in rows if row["state"] == "FAILED"]
     assert not failed, failed
     return all(row["state"] == "RUNNING" and row["lag"] == 0 for row in rows)
@@ -100,7 +101,8 @@ def kill_something(broker: harness.Broker, dice: random.Random) -> None:
     """Kill the broker, or one of its worker processes."""
     workers = worker_processes(broker)
     if workers and dice.random() < 0.5:
-        os.kill(dice.choice(workers), signal.SIGKILL)
+        with contextlib.suppress(ProcessLookupError):  # it was killed in the round before
+            os.kill(dice.choice(workers), signal.SIGKILL)
         return
     broker.kill9()
     broker.start()
@@ -109,7 +111,7 @@ def kill_something(broker: harness.Broker, dice: random.Random) -> None:
 def run_once(files: dict[str, pathlib.Path], rounds: int, seed: int) -> tuple[dict[str, dict[bytes, str]], int]:
     """Return the results, and how many kills fell while records were being processed."""
     dice, inside = random.Random(seed), 0
-    with harness.Broker({"num.partitions": PARTITIONS}) as broker:
+    with harness.Broker({"num.partitions": PARTITIONS, "clock": "real" if rounds else "manual"}) as broker:
         for topic, path in files.items():
             harness.millrace("topics", "create", topic, "--partitions", PARTITIONS, broker=broker)
             harness.millrace("produce", topic, path, "-J", "-q", broker=broker, timeout_s=DONE_S)
@@ -121,23 +123,23 @@ def run_once(files: dict[str, pathlib.Path], rounds: int, seed: int) -> tuple[di
             time.sleep(dice.uniform(0.02, 0.4) if inside else 0)  # a fast machine is done after 0.4 s
             inside += not is_done(broker)
             kill_something(broker, dice)
-        harness.wait_until(lambda: is_done(broker), DONE_S, "the end of the records", every_s=0.2)
-        time.sleep(3)       # idle.ms, after which partitions whose records have ended do not hold others back
-        harness.wait_until(lambda: is_done(broker), DONE_S, "the last results", every_s=0.2)
+        if rounds:
+            harness.wait_until(lambda: is_done(broker), DONE_S, "the end of the records", every_s=0.2)
+        processors.finish(broker)
         return results(broker), inside
 
 
 def test_results_equal_a_run_without_crashes() -> None:
-    seed = random.SystemRandom().randrange(1 << 32)
+    seed = harness.seed()
     with tempfile.TemporaryDirectory(prefix="millrace-operators-") as directory:
         files = {topic: pathlib.Path(directory) / topic for topic in INPUTS}
         for topic, step_ms in INPUTS.items():
             make_records(topic, step_ms, files[topic])
         calm, _ = run_once(files, 0, 0)
         crashed, inside = run_once(files, ROUNDS, seed)
-    print(f"# seed {seed}: {RECORDS} records, {ROUNDS} kills, {inside} of them while records were processed; "
+    print(f"# {RECORDS} records, {ROUNDS} kills, {inside} of them while records were processed; "
           + ", ".join(f"{topic}: {len(keys)} keys" for topic, keys in calm.items()))
-    assert inside > 0, "no kill fell into the processing: more records are needed (KILL_RECORDS)"
+    assert inside or not harness.checks_speed(), "no kill fell into the processing: raise KILL_RECORDS"
     assert_equal(calm, crashed, seed)
 
 

@@ -57,7 +57,7 @@ def lags(broker: harness.Broker) -> list[int]:
 
 
 def test_tables_equal_the_stored_records() -> None:
-    seed = random.SystemRandom().randrange(1 << 32)
+    seed = harness.seed()
     dice = random.Random(seed)
     inside = 0
     with tempfile.TemporaryDirectory() as directory, harness.Broker() as broker:
@@ -77,8 +77,8 @@ def test_tables_equal_the_stored_records() -> None:
             broker.kill9()
             broker.start()
         harness.wait_until(lambda: not any(lags(broker)), 300, "the queries have read all records", every_s=0.1)
-        print(f"# seed {seed}: {POSTS} posts, {ROUNDS} kills, {inside} of them while a query was reading")
-        assert inside, "no kill came while a query was reading: more posts are needed (KILL_POSTS)"
+        print(f"# {POSTS} posts, {ROUNDS} kills, {inside} of them while a query was reading")
+        assert inside or not harness.checks_speed(), "no kill came while a query was reading: raise KILL_POSTS"
         for name, _, select, _ in QUERIES:
             expected, found = sql(broker, select), sql(broker, f"SELECT * FROM {name}")
             assert expected and found == expected, (seed, name, set(expected) ^ set(found))

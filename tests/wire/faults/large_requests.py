@@ -7,6 +7,7 @@ Every test checks that the broker's memory stays below the default memory.limit 
 
 import os
 import pathlib
+import random
 import socket
 import sys
 import tempfile
@@ -115,7 +116,7 @@ def write_and_read(broker, data, *settings):
 
 def test_a_record_of_98_mb_is_taken_kept_and_read_again():
     with harness.Broker() as broker:
-        write_and_read(broker, os.urandom(1000) * 98000)
+        write_and_read(broker, random.Random(harness.seed()).randbytes(1000) * 98000)
 
 
 def test_several_clients_read_a_record_of_98_mb_one_after_another():
@@ -124,7 +125,7 @@ def test_several_clients_read_a_record_of_98_mb_one_after_another():
         topic = harness.unique()
         path = os.path.join(directory, "record")
         with open(path, "wb") as file:
-            file.write(os.urandom(1000) * (size // 1000))
+            file.write(random.Random(harness.seed()).randbytes(1000) * (size // 1000))
         with connect(broker) as connection:
             create(connection, topic, max_message_bytes=size + 1000)
         harness.run(["kcat", "-P", "-b", broker.bootstrap, "-t", topic, "-X", f"message.max.bytes={size + 1000}", path])

@@ -8,13 +8,11 @@ closes comes back. Meanwhile one client in a process of its own produces and fet
 800 connections here; the full run: CONNECTIONS=8000 SECONDS=30 python3 tests/wire/faults/many_connections.py
 """
 
-import json
 import os
 import pathlib
 import re
 import socket
 import struct
-import subprocess
 import sys
 import time
 
@@ -39,7 +37,7 @@ TOPIC, QUIET = "loud", "quiet"
 
 def behave(port):
     """One line for each second-part of an operation: when it began, and how long it took, until stdin ends."""
-    connection = socket.create_connection(("127.0.0.1", port), timeout=30)
+    connection = socket.create_connection(("127.0.0.1", port), timeout=harness.WAIT_S)
     connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     batch = probe.batch([b"v" * 1000])
     number = 0
@@ -53,6 +51,12 @@ def behave(port):
         print(f"{began} {took}", flush=True)
         number += 1
         time.sleep(max(0.0, 1 / OPS_PER_SECOND - took))
+
+
+def wait_for_operations(path, count):
+    """Wait until the client has printed so many further lines."""
+    wanted = path.read_bytes().count(b"\n") + count
+    harness.wait_until(lambda: path.read_bytes().count(b"\n") >= wanted, what="the client's operations", every_s=0.1)
 
 
 def p99_ms(lines, since, until):
@@ -112,7 +116,7 @@ class Crowd:
     def connect(self, kind):
         connection = socket.socket()
         connection.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
-        connection.settimeout(10)
+        connection.settimeout(harness.WAIT_S)
         # Ports of one address do not suffice for all that come and go.
         connection.bind((f"127.0.0.{2 + self.tried % 50}", 0))
         self.tried += 1
@@ -171,7 +175,7 @@ class Crowd:
                 self.refused += 1
                 continue
             del self.held[connection]
-            connection.settimeout(10)
+            connection.settimeout(harness.WAIT_S)
             try:
                 told = connection.recv(100)
             except OSError:
@@ -190,10 +194,9 @@ class Crowd:
 
 
 def storm(broker, crowd, seconds):
-    end = time.monotonic() + seconds
     rounds = max(1, int(seconds * 2))
     left = REFUSED
-    while time.monotonic() < end:
+    for _ in range(rounds):
         began = time.monotonic()
         crowd.move()
         part = min(left, REFUSED // rounds + 1)
@@ -204,8 +207,6 @@ def storm(broker, crowd, seconds):
 
 
 def test_a_crowd_in_little_memory():
-    if harness.is_sanitized():
-        raise harness.Skip("memory and times of a sanitized build are the sanitizer's")
     cgroup = Cgroup(CGROUP_BYTES)
     settings = {"max.connections": CONNECTIONS + 1}
     if cgroup.path is None:
@@ -223,40 +224,42 @@ def test_a_crowd_in_little_memory():
         lines_path = broker.directory / "lines"
         with open(lines_path, "wb") as lines:
             client = harness.spawn([sys.executable, __file__, "--behave", str(broker.port)], stdout=lines)
-        time.sleep(1)
+        wait_for_operations(lines_path, OPS_PER_SECOND)
         calm = time.monotonic()
-        time.sleep(max(3, SECONDS / 4))
+        wait_for_operations(lines_path, OPS_PER_SECOND * max(3, SECONDS / 4))
         calm_end = time.monotonic()
         crowd = Crowd(broker)
         crowd.fill(CONNECTIONS)
         began = time.monotonic()
         storm(broker, crowd, SECONDS)
+        wait_for_operations(lines_path, 1)
         ended = time.monotonic()
         text = lines_path.read_text().splitlines()[:-1]
         peak = broker.status_kib("VmHWM")
-        before, count_before = p99_ms(text, calm, calm_end)
-        after, count = p99_ms(text, began, ended)
         print(f"# {len(crowd.held)} held of {CONNECTIONS}, {crowd.refused} of {REFUSED} refused, {crowd.admitted} took "
               f"the place of closed ones, {crowd.came_back} closed ones came back")
         print(f"# the broker's own peak {peak / 2**10:.1f} MiB, "
               + (f"its cgroup's {cgroup.peak() / 2**20:.1f} of {CGROUP_BYTES >> 20} MiB" if cgroup.path else
                  "no cgroup could be made"))
-        print(f"# p99 of produce and fetch: calm {before:.1f} ms of {count_before}, "
-              f"in the crowd {after:.1f} ms of {count}")
         assert client.poll() is None, "the client that behaves has failed"
         assert broker.alive()
         assert peak * 1024 < CGROUP_BYTES, f"{peak} KiB"
         assert len(crowd.held) >= CONNECTIONS * 0.95, len(crowd.held)
         assert crowd.refused + crowd.admitted == REFUSED and crowd.refused > REFUSED / 2, crowd.refused
-        assert after <= max(P99_FACTOR * before, P99_FLOOR_MS), (before, after)
+        if harness.checks_speed():
+            before, count_before = p99_ms(text, calm, calm_end)
+            after, count = p99_ms(text, began, ended)
+            print(f"# p99 of produce and fetch: calm {before:.1f} ms of {count_before}, "
+                  f"in the crowd {after:.1f} ms of {count}")
+            assert after <= max(P99_FACTOR * before, P99_FLOOR_MS), (before, after)
         assert re.search(r"refused \d+ connections?: max\.connections", broker.log_text())
         harness.kill(client)
         crowd.leave()
-        harness.wait_until(lambda: harness.api_versions(broker.host, broker.port), what="room again")
+        harness.wait_until(lambda: harness.answers(broker), what="room again")
     cgroup.remove()
 
 
 if __name__ == "__main__":
     if sys.argv[1:2] == ["--behave"]:
         behave(int(sys.argv[2]))
-    harness.main(globals())
+    harness.main(globals(), harness.unsanitized)

@@ -5,7 +5,7 @@ Small here; the long command of tests/README.md: PARTITIONS=10000 tests/wire/fau
 All partitions are produced to and fetched from, before and after a clean stop and after a kill -9, within
 20,000 descriptors. Goals at 10,000: the first answer and the first acknowledgement within 300 ms of the
 start after a clean stop, 1.5 MiB RSS for 1,000 idle partitions. The times are those of the best of three
-starts (a start that had the machine for itself); with few partitions they are goals all the same.
+starts (a start that had the machine for itself); the long level asserts them, also with few partitions.
 """
 
 import os
@@ -24,7 +24,6 @@ TOPIC_PARTITIONS = 500  # of each topic
 DESCRIPTORS = 20000
 START_MAX_MS = 300
 IDLE_KIB_PER_1000 = 1536
-SANITIZED = harness.is_sanitized()
 
 
 def limit_descriptors():
@@ -80,7 +79,7 @@ def start_times(broker):
 def empty_kib():
     with harness.Broker() as broker:
         harness.millrace("topics", "create", "one", broker=broker)
-        time.sleep(0.5)
+        broker.wait_idle()
         return broker.status_kib("VmRSS")
 
 
@@ -90,7 +89,7 @@ def create_all(broker):
 
 
 def idle_memory(broker, empty, what):
-    time.sleep(0.5)
+    broker.wait_idle()
     grown = broker.status_kib("VmRSS") - empty
     count = len(topics()) * TOPIC_PARTITIONS
     print(f"# {what}: {grown} KiB RSS more than empty, {grown * 1000 / count:.0f} KiB for 1,000 partitions, "
@@ -134,8 +133,9 @@ def test_many_partitions():
         fetch_from_all(broker, offsets, b"the second")
         used = max(used, descriptors(broker))
         assert used < DESCRIPTORS
-        assert SANITIZED or harness.is_busy() or took <= START_MAX_MS, f"{took:.0f} ms"
-        assert SANITIZED or max(created, idle) <= IDLE_KIB_PER_1000, f"{created:.0f}, {idle:.0f} KiB"
+        if harness.checks_speed():
+            assert took <= START_MAX_MS, f"{took:.0f} ms"
+            assert max(created, idle) <= IDLE_KIB_PER_1000, f"{created:.0f}, {idle:.0f} KiB"
 
 
 if __name__ == "__main__":

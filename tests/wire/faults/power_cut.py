@@ -35,7 +35,6 @@ import mounts
 CUTS = int(os.environ.get("POWER_CUTS", "5"))
 LIVES = int(os.environ.get("POWER_LIVES", "3" if CUTS < 100 else "8"))
 LIFE_S = float(os.environ.get("POWER_LIFE_S", "0.7"))
-SEED = int(os.environ.get("POWER_SEED", "0")) or random.SystemRandom().randrange(1, 1 << 32)
 LIE = os.environ.get("POWER_LIE")  # "flush": a disk that ignores flushes, to see this test fail
 DURABILITY = os.environ.get("POWER_DURABILITY", "fsync")  # "os": promises less; to see this test fail
 WIDE = bool(os.environ.get("POWER_WIDE"))  # so many partitions that checkpoints use syncfs
@@ -234,7 +233,7 @@ def cut_all(disk, books, dice):
         hows[how] = hows.get(how, 0) + 1
         at = log[number][0]
         checked += sum(book.acked_count(at) for book in books)
-        look(disk.where, cut, books, at, f"seed {SEED}: cut at entry {number} of {len(log)}, "
+        look(disk.where, cut, books, at, f"cut at entry {number} of {len(log)}, "
              f"{len(unflushed)} writes not flushed, of them {how}")
     os.close(image)
     os.close(log_fd)
@@ -244,8 +243,7 @@ def cut_all(disk, books, dice):
 
 def test_power_cut():
     need_mounts()
-    print(f"# seed {SEED}", flush=True)
-    dice = random.Random(SEED)
+    dice = random.Random(harness.seed())
     where = mounts.scratch()
     try:
         disk = CutDisk(where)
@@ -258,4 +256,4 @@ def test_power_cut():
 
 
 if __name__ == "__main__":
-    harness.main(globals())
+    harness.main(globals(), harness.long_only)

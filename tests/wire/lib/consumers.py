@@ -9,7 +9,8 @@ import subprocess
 import harness
 import probe
 
-SESSION_MS = 6000  # the least that the broker allows by default (group.min.session.timeout.ms)
+SESSION_MS = 120_000  # no test waits for its end
+SHORT_SESSION_MS = 6000  # the least that the broker allows by default (group.min.session.timeout.ms)
 HEARTBEAT_MS = 500
 PARTITIONS = 6
 SETTINGS = {"group.initial.rebalance.delay.ms": 0}

@@ -23,8 +23,10 @@ there, for example Apache Kafka: what passes here and not there is a difference 
 """
 
 import atexit
+import contextlib
 import ctypes
 import functools
+import http.client
 import json
 import os
 import pathlib
@@ -55,6 +57,8 @@ RUN_S = 120
 # An operation that waits for nothing takes less, even on a slow and busy machine. Less than the 30 s that the tests
 # let clients wait.
 AT_ONCE_S = 25
+# A timeout that a test lets expire, although the steps before must finish within it.
+EXPIRES_S = 8
 LOG_TAIL_SIZE = 8000
 ERROR_TAIL_SIZE = 4000
 ERROR_LINES_FIRST = 3
@@ -112,17 +116,33 @@ def _errors(err):
     return "\n".join([*last, "---- stderr, its end", *lines])
 
 
-def run(command, input=None, timeout_s=RUN_S, check=True, env=None):
+def _communicate_until(process, text, timeout_s):
+    """Return stdout and stderr of a process that ends by itself, or is killed when `text` is in its stderr."""
+    def has_ended():
+        try:
+            return process.communicate(timeout=0.02)
+        except subprocess.TimeoutExpired as so_far:
+            if text in (so_far.stderr or b""):
+                process.kill()
+            return None
+    return wait_until(has_ended, timeout_s, f"the end of {process.args[0]}, or {text!r}", every_s=0)
+
+
+def run(command, input=None, timeout_s=RUN_S, check=True, env=None, until=None):
     """Run to the end; a CompletedProcess with bytes in stdout and stderr. check: exit code 0 or Failed.
 
-    `env` adds variables; None removes one.
+    `env` adds variables; None removes one. `until` is for a program without input that tries again after an error:
+    it is killed when these bytes are in its stderr.
     """
     variables = {name: value for name, value in {**os.environ, **(env or {})}.items() if value is not None}
     process = spawn(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, env=variables)
     if isinstance(input, str):
         input = input.encode()
     try:
-        out, err = process.communicate(input or b"", timeout=timeout_s)
+        if until:
+            out, err = _communicate_until(process, until, timeout_s)
+        else:
+            out, err = process.communicate(input or b"", timeout=timeout_s)
     except subprocess.TimeoutExpired:
         kill(process)
         out, err = process.communicate()
@@ -157,9 +177,18 @@ def is_sanitized():
     return MILLRACE.exists() and b"__asan_" in MILLRACE.read_bytes()
 
 
-def is_busy():
-    """Do others want the processors so much that a clock on the wall says nothing of the broker?"""
-    return os.getloadavg()[0] > 1.5 * os.cpu_count()
+def checks_speed():
+    """Return whether this run asserts times. The normal level does not, since its machine may be busy."""
+    return LONG and not is_sanitized()
+
+
+@contextlib.contextmanager
+def time_limit(seconds):
+    """Assert that the block takes less than `seconds`, if this run checks speed."""
+    began = time.monotonic()
+    yield
+    took = time.monotonic() - began
+    assert not checks_speed() or took < seconds, f"{took:.1f} s, the limit is {seconds} s"
 
 
 # ---- ports and waiting -------------------------------------------------------------------------
@@ -270,7 +299,7 @@ class Broker:
     @property
     def socket(self):
         """The control socket of the broker."""
-        return self.data / "control.sock"
+        return pathlib.Path(self.settings.get("control.socket", self.data / "control.sock"))
 
     @property
     def pid(self):
@@ -339,6 +368,21 @@ class Broker:
             self.stop()
         return self.start()
 
+    def ask(self, method, path, body=None):
+        """Send a request to the control API. Return the status and the JSON of the response."""
+        with contextlib.closing(http.client.HTTPConnection("localhost")) as connection:
+            connection.sock = socket.socket(socket.AF_UNIX)
+            connection.sock.settimeout(RUN_S)
+            connection.sock.connect(str(self.socket))
+            connection.request(method, path, None if body is None else json.dumps(body))
+            response = connection.getresponse()
+            return response.status, json.load(response)
+
+    def pass_time(self, ms):
+        """With clock=manual: let time pass, and return when the broker has done all that was due."""
+        status, answer = self.ask("POST", "/v1/time", {"pass_ms": ms})
+        assert status == 200, answer
+
     def log_text(self):
         try:
             return self.log_path.read_text(errors="replace")
@@ -359,6 +403,14 @@ class Broker:
         """User plus system time of the broker so far."""
         fields = pathlib.Path(f"/proc/{self.pid}/stat").read_text().rpartition(")")[2].split()
         return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+
+    def wait_idle(self, seconds=0.4, share=0.25):
+        """Wait for a period of `seconds` in which the broker uses at most this share of a core."""
+        def is_idle():
+            before = self.cpu_seconds()
+            time.sleep(seconds)
+            return self.cpu_seconds() - before <= seconds * share
+        wait_until(is_idle, what="a broker that does no work")
 
     def remove(self):
         """End the process and delete the directory."""

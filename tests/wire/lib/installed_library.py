@@ -19,11 +19,12 @@ def need(program: str) -> None:
 
 
 class Installed:
-    """libmillrace in a temporary directory, which ends with this process."""
+    """libmillrace in a temporary directory, which ends with this process.
+
+    Its tests are @unsanitized: programs without a sanitizer cannot use a library with one.
+    """
 
     def __init__(self) -> None:
-        if harness.is_sanitized():
-            raise harness.Skip("programs without a sanitizer cannot use a library with one")
         need("pkg-config")
         self._directory = tempfile.TemporaryDirectory(prefix="millrace-library-")
         self.path = pathlib.Path(self._directory.name)

@@ -6,6 +6,8 @@ PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule"
 SCRAM = "org.apache.kafka.common.security.scram.ScramLoginModule"
 LISTENER = "listener.name.sasl_plaintext."
 MECHANISMS = ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"]
+LIST = ["-L", "-m", harness.WAIT_S]  # kcat asks for the metadata; after a refusal it tries again until this timeout
+REFUSED = b"SASL authentication error"
 
 
 def module(mechanism):

@@ -1,4 +1,4 @@
-"""preload.py - load fail_call.c below a broker: calls on files fail or take long, and the wall clock jumps."""
+"""preload.py - load fail_call.c below a broker: calls on files fail or wait, and the wall clock jumps."""
 
 import pathlib
 import struct
@@ -6,14 +6,12 @@ import struct
 import harness
 
 SHIM = harness.BUILD / "tests" / "wire" / "faults" / "libfail_call.so"
-STATE_SIZE = 16 + 240 + 8
 WALL_AT = 16 + 240
+HOLD_AT, HELD_AT, STATE_SIZE = WALL_AT + 8, WALL_AT + 16, WALL_AT + 24
 
 
 def need():
-    """Raise Skip where the library cannot be loaded."""
-    if harness.is_sanitized():
-        raise harness.Skip("a sanitizer intercepts the same calls")
+    """Raise Skip if the library is missing. Its tests are @unsanitized: a sanitizer intercepts the same calls."""
     if not SHIM.exists():
         raise harness.Skip(f"{SHIM} is not built")
 
@@ -29,11 +27,22 @@ class Shim:
         if calls:
             self.env["FAIL_CALLS"] = calls
 
+    def _set(self, at, number):
+        with open(self.path, "r+b") as file:
+            file.seek(at)
+            file.write(struct.pack("=q", number))
+
     def set_wall(self, seconds):
         """Set the wall clock that many seconds ahead."""
-        with open(self.path, "r+b") as file:
-            file.seek(WALL_AT)
-            file.write(struct.pack("=q", seconds))
+        self._set(WALL_AT, seconds)
+
+    def hold_reads(self, hold):
+        """Make reads of segments wait, or let them continue."""
+        self._set(HOLD_AT, hold)
+
+    def held_reads(self):
+        """Return the number of reads that wait."""
+        return struct.unpack_from("=q", self.path.read_bytes(), HELD_AT)[0]
 
     def read(self):
         """Return the number of calls so far, and the one that failed or ""."""

@@ -26,8 +26,6 @@ MERGED = ("bin", "lib", "lib64", "sbin")  # links into usr/ on this machine and 
 
 def build(form: str, directory: pathlib.Path) -> list[pathlib.Path]:
     """Build a package from the programs of MILLRACE_BUILD, and return the files that this writes to the directory."""
-    if harness.is_sanitized():
-        raise harness.Skip("a build with a sanitizer is not packaged")
     for program in ("dpkg-deb", "dpkg-shlibdeps", "cc"):
         if not shutil.which(program):
             raise harness.Skip(f"{program} is not installed")

@@ -12,15 +12,15 @@ A step is a dict, one line of a recorded file:
 """
 
 import gzip
+import itertools
 import json
 import pathlib
-import time
 
 import explained
 import sides
 
 RECORDED = pathlib.Path(__file__).resolve().parent / "recorded"
-UNTIL_S = 10
+UNTIL_TICKS = 500
 READS_ON_MIN = 1 << 20      # with less a limit is what is asked about
 
 
@@ -83,8 +83,7 @@ def play(side, scenario, step, pending):
         sent, correlation = pending.pop(step["receive"])
         step = {**sent, **step}
         return settle(side, *compare(side, step, side.receive(step, correlation)))
-    end = time.monotonic() + UNTIL_S
-    while True:
+    for ticks in itertools.count():
         correlation = side.send(step)
         if "send" in step:
             pending[step["send"]] = (step, correlation)
@@ -92,10 +91,10 @@ def play(side, scenario, step, pending):
         if step.get("mute"):
             return []
         found, learnt = compare(side, step, read_on(side, step, side.receive(step, correlation)))
-        if not step.get("until") or time.monotonic() > end or all(
+        if not step.get("until") or ticks == UNTIL_TICKS or all(
                 explained.find(scenario, step, *difference) for difference in found):
             return settle(side, found, learnt)
-        time.sleep(0.02)
+        side.tick()
 
 
 def read_on(side, step, answer):

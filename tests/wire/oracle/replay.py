@@ -9,6 +9,7 @@ that explains nothing.
 
 import concurrent.futures
 import pathlib
+import select
 import sys
 import time
 
@@ -21,10 +22,49 @@ import play  # noqa: E402
 import sides  # noqa: E402
 
 PAIRS_MIN = 2000
-AT_A_TIME = 24     # families; they mostly wait
-TRIES = 3          # of a family that is about time: a machine that stalls for a second lets sessions end
-TIMED = ("timeouts", "rebalances", "consumer_groups", "shares", "consumers_more", "retention", "idle",
-         "idle_producers", "waiting")
+AT_A_TIME = 4      # families
+RESPONSE_S = 0.02  # after this time the broker is asked whether it waits for its clock
+# These have a millisecond of their own: a token that expires now is still valid, and nothing is older than 0 ms.
+NEXT_MS = ("CreateDelegationToken", "RenewDelegationToken", "ExpireDelegationToken", "ListTransactions")
+
+
+class ManualSide(sides.Side):
+    """A broker with clock=manual. Its time passes only while a scenario waits for it, however slow the machine is."""
+
+    def __init__(self, broker):
+        super().__init__("Millrace", broker.host, broker.port, oracle.logs_in(broker.settings))
+        self.broker, self.time_ms = broker, broker.settings["clock.start.ms"]
+
+    def now_ms(self):
+        return self.time_ms
+
+    def pass_time(self, ms):
+        self.broker.pass_time(ms)
+        self.time_ms += ms
+
+    def tick(self):
+        self.pass_time(sides.TICK_MS)
+
+    def send(self, step):
+        if step.get("k") in NEXT_MS:
+            self.pass_time(1)
+        return super().send(step)
+
+    def receive(self, step, correlation):
+        answer = super().receive(step, correlation)
+        if step.get("k") in NEXT_MS:
+            self.pass_time(1)
+        return answer
+
+    def await_response(self, connection):
+        if select.select([connection], [], [], RESPONSE_S)[0]:
+            return
+        self.pass_time(0)
+        for _ in range(sides.ANSWER_S * 1000 // sides.TICK_MS):
+            if select.select([connection], [], [], 0)[0]:
+                return
+            self.tick()
+        raise TimeoutError
 
 
 def name_of(path):
@@ -48,22 +88,10 @@ def replay(side, path, report):
 
 def family(path, broker):
     report = play.Report()
-    side = sides.Side("Millrace", broker.host, broker.port, oracle.logs_in(broker.settings))
+    side = ManualSide(broker)
     oracle.take_id_zero(side)
     replay(side, path, report)
     return report
-
-
-def once_more(path, own):
-    """What went wrong may have been the machine's doing: alone, with a fresh broker. A defect is there each time."""
-    for _ in range(1, TRIES):
-        if not own.unexplained:
-            break
-        for difference in own.unexplained[:3]:
-            print(f"# {path.name}: {difference[:5]}; once more", file=sys.stderr)
-        with harness.Broker(oracle.settings_of(name_of(path))) as broker:
-            own = family(path, broker)
-    return own
 
 
 def main():
@@ -76,13 +104,12 @@ def main():
         paths = [path for path in paths if name_of(path) in sys.argv[1:]]
     print(f"1..{len(paths) + 1}", flush=True)
     began, report, good = time.monotonic(), play.Report(), True
+    clock = {"clock": "manual", "clock.start.ms": int(time.time() * 1000)}
     # Brokers die with the thread that starts them, so it is this one.
-    brokers = [harness.Broker(oracle.settings_of(name_of(path))) for path in paths]
+    brokers = [harness.Broker({**oracle.settings_of(name_of(path)), **clock}) for path in paths]
     with concurrent.futures.ThreadPoolExecutor(AT_A_TIME) as pool:
         for number, (path, broker, own) in enumerate(zip(paths, brokers, pool.map(family, paths, brokers)), 1):
             alive = broker.alive()
-            if alive and name_of(path) in TIMED:
-                own = once_more(path, own)
             fine = alive and not own.unexplained
             good = good and fine
             report.include(own)

@@ -24,7 +24,8 @@ MEMBER = re.compile(r".*[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|[A-Za-z0-9_-]{
 DAY_MS = 86400000
 TOKEN_TIMES = re.compile(r"(Issue|Expiry|Max)Timestamp(Ms)?")
 TOKEN_TIME_MS = 600000      # to which times of delegation tokens are rounded
-ANSWER_S = 8
+ANSWER_S = 25
+TICK_MS = 30  # no divisor of 100: a request must not load a transactional id before each pass that could expire it
 apis = messages.Apis()
 
 
@@ -138,8 +139,20 @@ class Side:
             return {"undecodable": f"{problem}", "bytes": data.hex()}
         return self.normal(apis.by_name[step["k"]].response.body, value, step.get("mine"))
 
+    def now_ms(self):
+        """Return the time of the broker."""
+        return int(time.time() * 1000)
+
+    def tick(self):
+        """Let a little time pass for the broker."""
+        time.sleep(TICK_MS / 1000)
+
+    def await_response(self, connection):
+        """Prepare the reading of a response. A broker with a real clock needs nothing."""
+
     def _frame(self, name):
         connection, data = self.connection(name), bytearray()
+        self.await_response(connection)
         size = 4
         while len(data) < size:
             piece = connection.recv(size - len(data))
@@ -165,7 +178,7 @@ class Side:
             return value
         now = NOW.fullmatch(value)
         if now:
-            return int(time.time() * 1000) + int(now.group(1) or 0)
+            return self.now_ms() + int(now.group(1) or 0)
         if SYMBOL.fullmatch(value):
             return self.actual.get(value, self.unbound(value))
         return value.replace(TOKEN, self.token)
@@ -257,7 +270,7 @@ class Side:
         if name in ("TotalBytes", "UsableBytes", "FinalizedFeaturesEpoch") and value >= 0:
             return "#number"
         if TOKEN_TIMES.fullmatch(name) and value > 0:
-            return f"#now{round((value - time.time() * 1000) / TOKEN_TIME_MS) * TOKEN_TIME_MS:+}"
+            return f"#now{round((value - self.now_ms()) / TOKEN_TIME_MS) * TOKEN_TIME_MS:+}"
         if field.type == "int64" and value > 0 and is_recent(value):
             return "#time"
         return value
