@@ -420,7 +420,7 @@ static void case_unknown_topic(void)
     rd_kafka_destroy(rk);
 }
 
-/* Check that a waiting consumer gets a record at once: fetch.wait.max.ms is longer than PATIENCE_MS. */
+/* Check that a waiting consumer gets a record at once: fetch.wait.max.ms exceeds PATIENCE_MS. */
 static void case_long_poll(void)
 {
     struct report report = { 0 };
