@@ -196,7 +196,8 @@ static int control_listen(struct control *control)
     return status ? status : http_server_listen(&control->http);
 }
 
-void control_open(struct control *control, struct server *server)
+void control_open(
+    struct control *control, struct server *server, const struct metrics_source *source)
 {
     static const struct http_service service = { .client_size = sizeof(struct client),
         .clients_max = CONTROL_CLIENTS_MAX,
@@ -208,9 +209,7 @@ void control_open(struct control *control, struct server *server)
         .refuse = client_refuse,
         .done = client_done };
     struct broker *broker = server->broker;
-    *control =
-        (struct control){ .server = server, .broker = broker, .listeners = &server->listeners };
-    control->started_ns = clock_monotonic_ns(broker->platform->clock);
+    *control = (struct control){ .server = server, .broker = broker, .source = *source };
     control->path = broker_config_control_socket(server->config);
     if (!control->path)
         return;

@@ -67,6 +67,7 @@
 #include <jansson.h>
 
 #include "broker/http_server.h"
+#include "broker/metrics.h"
 #include "broker/network/listener.h"
 #include "broker/request/broker.h"
 
@@ -83,15 +84,15 @@ struct control {
     struct server *server;
     struct http_server http;
     struct broker *broker;
-    const struct listeners *listeners;
+    struct metrics_source source;
     char *path;
-    int64_t started_ns;
 };
 
 /* Start to listen on the control socket. Deletes an old socket file in the data directory, so this
  * process must already have locked the directory. If listening fails, logs a warning, and the
  * broker runs without the control API. */
-void control_open(struct control *control, struct server *server);
+void control_open(
+    struct control *control, struct server *server, const struct metrics_source *source);
 /* Delete the socket file and close the connections of all clients. The event loop frees the memory
  * of these connections later. */
 void control_close(struct control *control);

@@ -4,9 +4,10 @@
 #include <stdio.h>
 #include <sys/resource.h>
 
+#include "broker/network/listener.h"
 #include "broker/request/api.h"
+#include "broker/request/broker.h"
 #include "broker/request/request.h"
-#include "broker/server.h"
 #include "protocol/codec.h"
 #include "protocol/error.h"
 #include "protocol/messages.h"
@@ -54,9 +55,8 @@ static void add_named(
 
 static void collect_process(struct collection *collection)
 {
-    const struct server *server = collection->server;
-    const struct broker *broker = server->broker;
-    int64_t up_ns = clock_monotonic_ns(broker->platform->clock) - server->control.started_ns;
+    const struct broker *broker = collection->source->broker;
+    int64_t up_ns = clock_monotonic_ns(broker->platform->clock) - collection->source->started_ns;
     struct rusage usage = { 0 };
     char node[16];
     (void)snprintf(node, sizeof(node), "%d", broker->config->node_id);
@@ -74,7 +74,7 @@ static void collect_process(struct collection *collection)
 
 static void collect_cluster(struct collection *collection)
 {
-    const struct storage *storage = collection->server->broker->storage;
+    const struct storage *storage = collection->source->broker->storage;
     int64_t partitions = (int64_t)storage_log_count(storage);
     collection_one(collection, METRIC_BROKERS, 1);
     collection_one(collection, METRIC_CONTROLLERS, 1);
@@ -88,7 +88,7 @@ static void collect_cluster(struct collection *collection)
 
 static void collect_requests(struct collection *collection)
 {
-    const struct traffic *traffic = &collection->server->broker->traffic;
+    const struct traffic *traffic = &collection->source->broker->traffic;
     size_t count;
     const struct api *apis = api_table(&count);
     collection_begin(collection, METRIC_REQUESTS);
@@ -116,7 +116,7 @@ static void collect_errors(struct collection *collection)
         KAFKA_ERRORS(ERROR_ROW)
 #undef ERROR_ROW
     };
-    const struct traffic *traffic = &collection->server->broker->traffic;
+    const struct traffic *traffic = &collection->source->broker->traffic;
     collection_begin(collection, METRIC_ERRORS);
     for (size_t i = 0; i < ARRAY_COUNT(errors); i++) {
         uint64_t count = traffic->errors[errors[i].code + 1];
@@ -127,8 +127,8 @@ static void collect_errors(struct collection *collection)
 
 static void collect_connections(struct collection *collection)
 {
-    const struct listeners *listeners = &collection->server->listeners;
-    const struct broker_counters *counters = &collection->server->broker->counters;
+    const struct listeners *listeners = collection->source->listeners;
+    const struct broker_counters *counters = &collection->source->broker->counters;
     collection_begin(collection, METRIC_CONNECTIONS);
     for (size_t i = 0; i < listeners->count; i++)
         add_named(collection, (int64_t)listeners->items[i].connections, "listener",
@@ -142,7 +142,7 @@ static void collect_connections(struct collection *collection)
 
 static void collect_storage(struct collection *collection)
 {
-    const struct broker *broker = collection->server->broker;
+    const struct broker *broker = collection->source->broker;
     const struct metrics_sink *sink = collection->sink;
     struct storage_measures measures = storage_measure(broker->storage);
     collection_one(collection, METRIC_ACKNOWLEDGED, (int64_t)broker->traffic.acknowledged);
@@ -161,7 +161,7 @@ static void collect_storage(struct collection *collection)
 
 static void collect_memory(struct collection *collection)
 {
-    const struct broker *broker = collection->server->broker;
+    const struct broker *broker = collection->source->broker;
     const struct broker_config *config = broker->config;
     collection_one(collection, METRIC_MEMORY_LIMIT, config->memory_limit);
     collection_begin(collection, METRIC_MEMORY);
@@ -175,9 +175,9 @@ static void collect_memory(struct collection *collection)
     add_named(collection, config->responses_bytes_max, "share", "responses");
 }
 
-void metrics_collect(const struct server *server, const struct metrics_sink *sink)
+void metrics_collect(const struct metrics_source *source, const struct metrics_sink *sink)
 {
-    struct collection collection = { .server = server, .sink = sink };
+    struct collection collection = { .source = source, .sink = sink };
     collect_process(&collection);
     collect_cluster(&collection);
     metrics_collect_topics(&collection);

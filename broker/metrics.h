@@ -21,7 +21,8 @@
 #include "protocol/base/bytes.h"
 #include "protocol/base/histogram.h"
 
-struct server;
+struct broker;
+struct listeners;
 
 enum {
     METRICS_TOPICS_MAX = 1000,
@@ -133,8 +134,15 @@ struct metrics_sink {
         size_t label_count, const struct histogram *histogram);
 };
 
+/* What the metrics describe. */
+struct metrics_source {
+    const struct broker *broker;
+    const struct listeners *listeners;
+    int64_t started_ns; /* on the monotonic clock */
+};
+
 /* Pass all metrics to the sink. */
-void metrics_collect(const struct server *server, const struct metrics_sink *sink);
+void metrics_collect(const struct metrics_source *source, const struct metrics_sink *sink);
 /* Return the text of a label for the output: NUL, and all bytes beyond ASCII if the text is not
  * UTF-8, become U+FFFD. The result is `text` itself, or a copy in `buffer`. */
 struct bytes metrics_clean_text(struct bytes text, struct out *buffer);
@@ -143,7 +151,7 @@ struct bytes metrics_clean_text(struct bytes text, struct out *buffer);
 
 /* The metric whose samples are collected. */
 struct collection {
-    const struct server *server;
+    const struct metrics_source *source;
     const struct metrics_sink *sink;
     const struct metric *metric;
 };

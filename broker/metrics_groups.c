@@ -2,9 +2,9 @@
 #include <stdio.h>
 
 #include "broker/metrics.h"
+#include "broker/request/broker.h"
 #include "broker/request/committed_offset.h"
 #include "broker/request/group_partition.h"
-#include "broker/server.h"
 #include "protocol/base/mem.h"
 
 /* A committed offset. The pointers are valid until the next log_commit. */
@@ -81,7 +81,7 @@ static void collect_sums(struct collection *collection, const struct offset_rows
 
 void metrics_collect_groups(struct collection *collection)
 {
-    struct offset_rows list = { .storage = collection->server->broker->storage };
+    struct offset_rows list = { .storage = collection->source->broker->storage };
     store_each(list.storage, STORE_OFFSET, bytes_of("", 0), add_offset, &list);
     collect_offsets(collection, METRIC_GROUP_OFFSET, &list);
     collect_offsets(collection, METRIC_GROUP_LAG, &list);

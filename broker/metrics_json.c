@@ -55,10 +55,10 @@ static void json_histogram(void *context, const struct metric *metric,
     (void)json_object_set_new(sample, "buckets", buckets);
 }
 
-json_t *metrics_json(const struct server *server)
+json_t *metrics_json(const struct metrics_source *source)
 {
     struct writer writer = { .metrics = json_object() };
     struct metrics_sink sink = { &writer, json_begin, json_sample, json_histogram };
-    metrics_collect(server, &sink);
+    metrics_collect(source, &sink);
     return writer.metrics;
 }

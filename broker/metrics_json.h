@@ -12,9 +12,9 @@
 
 #include <jansson.h>
 
-struct server;
+struct metrics_source;
 
 /* Return all metrics. The caller releases the object. */
-json_t *metrics_json(const struct server *server);
+json_t *metrics_json(const struct metrics_source *source);
 
 #endif

@@ -5,8 +5,8 @@
 #include <netdb.h>
 #include <string.h>
 
+#include "broker/config/config.h"
 #include "broker/metrics_text.h"
-#include "broker/server.h"
 #include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 
@@ -28,7 +28,7 @@ static void send_metrics(struct http_client *client)
     out_bytes(&client->accept, "", 1);
     text.open_metrics = c_strcasestr((const char *)client->accept.data, open_metrics) != NULL;
     struct metrics_sink sink = metrics_text_sink(&text);
-    metrics_collect(listener->server, &sink);
+    metrics_collect(&listener->source, &sink);
     metrics_text_end(&text);
     http_server_respond(client, 200,
         text.open_metrics ? "application/openmetrics-text; version=1.0.0; charset=utf-8"
@@ -63,7 +63,8 @@ static int listen_at(struct metrics_listener *listener, const char *host, int32_
     return status ? status : http_server_listen(&listener->http);
 }
 
-void metrics_listener_open(struct metrics_listener *listener, struct server *server)
+void metrics_listener_open(struct metrics_listener *listener, const struct metrics_source *source,
+    const char *address, struct platform *platform, uv_loop_t *loop)
 {
     static const struct http_service service = { .client_size = sizeof(struct http_client),
         .clients_max = METRICS_CLIENTS_MAX,
@@ -72,20 +73,19 @@ void metrics_listener_open(struct metrics_listener *listener, struct server *ser
         .timeout_ms = METRICS_TIMEOUT_MS,
         .handle = handle,
         .refuse = respond_text };
-    const char *address = server->config->metrics_listener;
     char *host;
     int32_t port;
     if (!address || config_parse_address(address, &host, &port))
         return;
-    listener->server = server;
-    http_server_open(&listener->http, &service, &server->platform, &server->loop, UV_TCP);
+    listener->source = *source;
+    http_server_open(&listener->http, &service, platform, loop, UV_TCP);
     int status = listen_at(listener, host, port);
     mem_free(host);
     if (status)
-        platform_log(&server->platform, LOG_ERROR, "metrics.listener=%s: %s; there are no metrics",
-            address, c_strerror(-status));
+        platform_log(platform, LOG_ERROR, "metrics.listener=%s: %s; there are no metrics", address,
+            c_strerror(-status));
     else
-        platform_log(&server->platform, LOG_INFO, "metrics at http://%s/metrics", address);
+        platform_log(platform, LOG_INFO, "metrics at http://%s/metrics", address);
 }
 
 void metrics_listener_close(struct metrics_listener *listener)

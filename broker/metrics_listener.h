@@ -8,8 +8,7 @@
 #define BROKER_METRICS_LISTENER_H
 
 #include "broker/http_server.h"
-
-struct server;
+#include "broker/metrics.h"
 
 enum {
     METRICS_CLIENTS_MAX = 8,
@@ -19,12 +18,14 @@ enum {
 
 /* A zeroed struct is closed. */
 struct metrics_listener {
-    const struct server *server;
+    struct metrics_source source;
     struct http_server http;
 };
 
-/* Listen, if metrics.listener is set. If this fails, logs an error, and the broker runs without. */
-void metrics_listener_open(struct metrics_listener *listener, struct server *server);
+/* Listen at `address`, the value of metrics.listener, unless it is NULL. If this fails, logs an
+ * error, and the broker runs without. */
+void metrics_listener_open(struct metrics_listener *listener, const struct metrics_source *source,
+    const char *address, struct platform *platform, uv_loop_t *loop);
 /* Stop listening and close all connections. The event loop frees their memory later. */
 void metrics_listener_close(struct metrics_listener *listener);
 

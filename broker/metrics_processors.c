@@ -1,6 +1,6 @@
 /* metrics_processors.c - collects the metrics of stream processors. See metrics.h. */
 #include "broker/metrics.h"
-#include "broker/server.h"
+#include "broker/request/broker.h"
 #include "processors/processors.h"
 #include "protocol/base/mem.h"
 
@@ -70,7 +70,7 @@ void metrics_collect_processors(struct collection *collection)
         { METRIC_PROCESSOR_DEAD, offsetof(struct processor_row, dead) },
         { METRIC_PROCESSOR_RESTARTS, offsetof(struct processor_row, deaths) },
     };
-    struct processors *processors = collection->server->broker->processors;
+    struct processors *processors = collection->source->broker->processors;
     struct processor_rows list = { 0 };
     processors_each(processors, add_processor, &list);
     collection_begin(collection, METRIC_PROCESSOR_STATE);

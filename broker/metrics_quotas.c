@@ -1,7 +1,7 @@
 /* metrics_quotas.c - collects for how long clients were throttled. See metrics.h. */
 #include "broker/metrics.h"
 #include "broker/quotas/quotas.h"
-#include "broker/server.h"
+#include "broker/request/broker.h"
 
 static void add_usage(struct collection *collection, const struct usage *usage)
 {
@@ -31,7 +31,7 @@ static void add_table(
 
 void metrics_collect_quotas(struct collection *collection)
 {
-    const struct quotas *quotas = collection->server->broker->quotas;
+    const struct quotas *quotas = collection->source->broker->quotas;
     size_t rows_left = METRICS_THROTTLED_MAX;
     collection_begin(collection, METRIC_THROTTLED);
     add_table(collection, &quotas->clients, &rows_left);

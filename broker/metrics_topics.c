@@ -2,8 +2,8 @@
 #include <stdio.h>
 
 #include "broker/metrics.h"
+#include "broker/request/broker.h"
 #include "broker/request/topic_name.h"
-#include "broker/server.h"
 #include "protocol/base/mem.h"
 
 /* Values of one topic, or the sums of all topics that are not listed. */
@@ -113,7 +113,7 @@ static void collect_partitions(
 
 void metrics_collect_topics(struct collection *collection)
 {
-    struct topic_rows list = list_topics(collection->server->broker);
+    struct topic_rows list = list_topics(collection->source->broker);
     collect_column(collection, METRIC_RECORDS_IN, &list, offsetof(struct topic_row, records_in));
     collect_column(collection, METRIC_BYTES_IN, &list, offsetof(struct topic_row, bytes_in));
     collect_column(collection, METRIC_BYTES_OUT, &list, offsetof(struct topic_row, bytes_out));

@@ -391,6 +391,17 @@ static int open_broker(struct server *server, const mr_module *const *modules)
 }
 
 /* Bind the listeners, open the disk and the broker, then accept connections. */
+/* Start the control API and the listener for metrics. */
+static void open_http(struct server *server)
+{
+    struct metrics_source source = {
+        .broker = server->broker, .listeners = &server->listeners, .started_ns = now(server)
+    };
+    control_open(&server->control, server, &source);
+    metrics_listener_open(&server->metrics, &source, server->config->metrics_listener,
+        &server->platform, &server->loop);
+}
+
 static int start(struct server *server, const struct server_options *options)
 {
     int status = listeners_bind(
@@ -411,8 +422,7 @@ static int start(struct server *server, const struct server_options *options)
     log_start(server);
     sql_service_open(&server->sql, server->broker, server->workers, wake_for_jobs, server);
     server->sql.manual = server->manual;
-    control_open(&server->control, server);
-    metrics_listener_open(&server->metrics, server);
+    open_http(server);
     return listeners_start(&server->listeners, server->broker);
 }
 
