@@ -15,7 +15,6 @@
 
 #include "broker/config/json_text.h"
 #include "broker/request/client_log.h"
-#include "broker/server.h"
 #include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/url_passwords.h"
@@ -196,8 +195,7 @@ static int control_listen(struct control *control)
     return status ? status : http_server_listen(&control->http);
 }
 
-void control_open(
-    struct control *control, struct server *server, const struct metrics_source *source)
+void control_open(struct control *control, const struct control_options *options)
 {
     static const struct http_service service = { .client_size = sizeof(struct client),
         .clients_max = CONTROL_CLIENTS_MAX,
@@ -208,12 +206,12 @@ void control_open(
         .gone = client_gone,
         .refuse = client_refuse,
         .done = client_done };
-    struct broker *broker = server->broker;
-    *control = (struct control){ .server = server, .broker = broker, .source = *source };
-    control->path = broker_config_control_socket(server->config);
+    struct broker *broker = options->broker;
+    *control = (struct control){ .options = *options, .broker = broker };
+    control->path = broker_config_control_socket(options->config);
     if (!control->path)
         return;
-    http_server_open(&control->http, &service, broker->platform, &server->loop, UV_NAMED_PIPE);
+    http_server_open(&control->http, &service, broker->platform, options->loop, UV_NAMED_PIPE);
     int status = control_listen(control);
     if (status)
         platform_log(broker->platform, LOG_WARNING,

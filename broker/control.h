@@ -78,21 +78,39 @@ enum {
     CONTROL_TIMEOUT_MS = 10000, /* for sending the request, and again for reading the response */
 };
 
-struct server;
+struct sql_service;
+
+/* Waits until nothing is left to do at the present time. */
+struct quiet_waiter {
+    struct list link;
+    void (*quiet)(struct quiet_waiter *waiter);
+};
+
+/* What the control API needs of the server that runs it. */
+struct control_options {
+    struct broker *broker;
+    const struct broker_config *config; /* as it was at the start */
+    struct metrics_source source;
+    struct sql_service *sql;
+    uv_loop_t *loop;
+    void *context; /* for the functions below */
+    /* Let time pass, and then call the waiter. NULL without clock=manual. */
+    void (*pass)(void *context, int64_t ms, struct quiet_waiter *waiter);
+    /* End the server as by kill -9 or, with `power`, by a power cut. */
+    void (*end)(void *context, bool power);
+};
 
 struct control {
-    struct server *server;
+    struct control_options options;
     struct http_server http;
     struct broker *broker;
-    struct metrics_source source;
     char *path;
 };
 
 /* Start to listen on the control socket. Deletes an old socket file in the data directory, so this
  * process must already have locked the directory. If listening fails, logs a warning, and the
  * broker runs without the control API. */
-void control_open(
-    struct control *control, struct server *server, const struct metrics_source *source);
+void control_open(struct control *control, const struct control_options *options);
 /* Delete the socket file and close the connections of all clients. The event loop frees the memory
  * of these connections later. */
 void control_close(struct control *control);

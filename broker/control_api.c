@@ -49,12 +49,13 @@ static void respond_with_status(struct control *control, struct control_request 
 {
     const struct broker *broker = control->broker;
     const struct broker_counters *counters = &broker->counters;
-    int64_t up_ns = clock_monotonic_ns(broker->platform->clock) - control->source.started_ns;
+    int64_t up_ns =
+        clock_monotonic_ns(broker->platform->clock) - control->options.source.started_ns;
     json_t *response = json_pack("{s:s, s:i, s:s, s:s, s:s, s:i, s:I, s:o, s:I, s:o, s:o, s:o}",
         "version", MILLRACE_VERSION, "pid", (int)getpid(), "data", broker->config->log_dir, "disk",
         broker->platform->disk->table->name, "cluster_id", broker_cluster_id(broker), "node_id",
         (int)broker->config->node_id, "up_ms", (json_int_t)(up_ns / CLOCK_NS_PER_MS), "listeners",
-        listeners_as_json(control->source.listeners), "connections",
+        listeners_as_json(control->options.source.listeners), "connections",
         (json_int_t)broker->connection_count, "counters",
         json_pack("{s:I, s:I, s:I, s:I, s:I, s:I}", "connections",
             (json_int_t)counters->connections, "refused", (json_int_t)counters->refused, "requests",
@@ -73,7 +74,7 @@ static void respond_with_metrics(struct control *control, struct control_request
     int64_t now_ns = clock_monotonic_ns(control->broker->platform->clock);
     request->respond(request, 200,
         json_pack("{s:I, s:o}", "time_ms", (json_int_t)(now_ns / CLOCK_NS_PER_MS), "metrics",
-            metrics_json(&control->source)));
+            metrics_json(&control->options.source)));
 }
 
 /* ---- processors: list ---- */

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "broker/control.h"
-#include "broker/server.h"
+#include "broker/sql/service.h"
 #include "protocol/base/mem.h"
 
 struct sql_request {
@@ -26,7 +26,7 @@ static void client_gone(struct control_request *request)
 {
     struct sql_request *sql = request->context;
     struct control *control = sql->control;
-    sql_service_gone(&control->server->sql, &sql->call);
+    sql_service_gone(control->options.sql, &sql->call);
 }
 
 /* Read the members of the request that concern its rows. */
@@ -60,7 +60,7 @@ void control_sql(struct control *control, struct control_request *request)
     }
     struct sql_request *sql = read_request(control, request);
     sql->call.text = bytes_of(json_string_value(text), json_string_length(text));
-    sql_service_execute(&control->server->sql, &sql->call);
+    sql_service_execute(control->options.sql, &sql->call);
 }
 
 void control_sql_cursor(struct control *control, struct control_request *request, const char *id)
@@ -74,10 +74,10 @@ void control_sql_cursor(struct control *control, struct control_request *request
         return;
     }
     if (strcmp(request->method, "DELETE") != 0) {
-        sql_service_next(&control->server->sql, cursor, &read_request(control, request)->call);
+        sql_service_next(control->options.sql, cursor, &read_request(control, request)->call);
         return;
     }
-    bool found = sql_service_cancel(&control->server->sql, cursor);
+    bool found = sql_service_cancel(control->options.sql, cursor);
     if (found)
         request->respond(request, 200, json_object());
     else

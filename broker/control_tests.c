@@ -4,7 +4,6 @@
 
 #include "broker/control.h"
 #include "broker/request/faults.h"
-#include "broker/server.h"
 #include "protocol/base/mem.h"
 #include "storage/platform/disk_memory.h"
 
@@ -23,9 +22,9 @@ static void time_has_passed(struct quiet_waiter *waiter)
 void control_time(struct control *control, struct control_request *request)
 {
     request->unlogged = true;
-    struct server *server = control->server;
+    const struct control_options *options = &control->options;
     const json_t *ms = json_object_get(request->body, "pass_ms");
-    if (!server->manual) {
+    if (!options->pass) {
         request->respond(request, 409, control_error("the broker has no clock=manual"));
         return;
     }
@@ -37,8 +36,7 @@ void control_time(struct control *control, struct control_request *request)
     struct time_call *call = mem_zalloc(1, sizeof(*call));
     call->waiter.quiet = time_has_passed;
     call->request = request;
-    server_pass(server, json_integer_value(ms));
-    server_when_quiet(server, &call->waiter);
+    options->pass(options->context, json_integer_value(ms), &call->waiter);
 }
 
 /* Return the fault with this name; or 1. */
@@ -79,21 +77,21 @@ static void lose_requests(struct control *control, struct control_request *reque
 void control_fault(struct control *control, struct control_request *request)
 {
     request->unlogged = true;
-    struct server *server = control->server;
+    const struct control_options *options = &control->options;
     const char *disk = json_string_value(json_object_get(request->body, "disk"));
     const char *end = json_string_value(json_object_get(request->body, "end"));
     int fault = disk ? disk_fault(disk) : 1;
     bool power = end && strcmp(end, "power") == 0;
-    if (!server->config->in_memory) {
+    if (!options->config->in_memory) {
         request->respond(
             request, 409, control_error("faults need a broker with log.dirs=:memory:"));
     } else if (json_object_get(request->body, "api")) {
         lose_requests(control, request);
     } else if (fault <= 0) {
-        disk_memory_set_fault(server->platform.disk, fault);
+        disk_memory_set_fault(control->broker->platform->disk, fault);
         request->respond(request, 200, json_object());
     } else if (power || (end && strcmp(end, "kill") == 0)) {
-        server->hooks.end(server->hooks.context, power);
+        options->end(options->context, power);
         request->respond(request, 200, json_object());
     } else {
         request->respond(request, 400,

@@ -391,13 +391,35 @@ static int open_broker(struct server *server, const mr_module *const *modules)
 }
 
 /* Bind the listeners, open the disk and the broker, then accept connections. */
+static void pass_for_control(void *context, int64_t ms, struct quiet_waiter *waiter)
+{
+    server_pass(context, ms);
+    server_when_quiet(context, waiter);
+}
+
+static void end_for_control(void *context, bool power)
+{
+    struct server *server = context;
+    server->hooks.end(server->hooks.context, power);
+}
+
 /* Start the control API and the listener for metrics. */
 static void open_http(struct server *server)
 {
     struct metrics_source source = {
         .broker = server->broker, .listeners = &server->listeners, .started_ns = now(server)
     };
-    control_open(&server->control, server, &source);
+    struct control_options options = {
+        .broker = server->broker,
+        .config = server->config,
+        .source = source,
+        .sql = &server->sql,
+        .loop = &server->loop,
+        .context = server,
+        .pass = server->manual ? pass_for_control : NULL,
+        .end = end_for_control,
+    };
+    control_open(&server->control, &options);
     metrics_listener_open(&server->metrics, &source, server->config->metrics_listener,
         &server->platform, &server->loop);
 }

@@ -50,12 +50,6 @@ struct server_hooks {
     void (*end)(void *context, bool power);
 };
 
-/* Waits until nothing is left to do at the present time. */
-struct quiet_waiter {
-    struct list link;
-    void (*quiet)(struct quiet_waiter *waiter);
-};
-
 struct server_options {
     struct broker_config *config; /* must outlive the server */
     struct server_hooks hooks;
