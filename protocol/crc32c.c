@@ -128,7 +128,8 @@ static inline uint64_t crc32c_step1(uint64_t crc, uint8_t byte)
 /* Return the same as the x86 function above, but without carry-less multiplication, which is a
  * separate extension on ARM. This is slower, but the function runs only twice for every three
  * lanes. The instructions on x86 also multiply by x^33, and the constants in `factor` allow for
- * that (tools/crc32c_tables.py). So the second multiplication here multiplies by x^33, too. */
+ * that (tools/generators/crc32c_tables.py). So the second multiplication here multiplies by x^33,
+ * too. */
 static inline uint64_t crc32c_fold(uint64_t crc, uint32_t factor)
 {
     return crc32c_multiply(

@@ -30,14 +30,14 @@ protocol_sources = files(
 )
 
 # The schema text becomes structs and tables: "protocol/messages.h", in the build directory.
-generate = files('../tools/generate.py')
+generate = files('../tools/generators/generate.py')
 messages = custom_target('messages', input: 'messages.schema', output: ['messages.h', 'messages.c'],
   command: [python, generate, '@INPUT@', '@OUTPUT0@', '@OUTPUT1@'], depend_files: generate)
 
 # The numbers of crc32c.c, all from one polynomial.
 crc32c_tables = custom_target('crc32c_tables', output: 'crc32c_tables.h',
-  command: [python, files('../tools/crc32c_tables.py'), '@OUTPUT@'],
-  depend_files: files('../tools/crc32c_tables.py'))
+  command: [python, files('../tools/generators/crc32c_tables.py'), '@OUTPUT@'],
+  depend_files: files('../tools/generators/crc32c_tables.py'))
 
 codec_deps = [dependency('zlib'), dependency('snappy'), dependency('liblz4'), dependency('libzstd')]
 

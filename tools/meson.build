@@ -20,7 +20,7 @@ foreach name, file : template_files
   template_arguments += name + '=' + meson.current_source_dir() / file
   template_inputs += files(file)
 endforeach
-embed = files('embed.py')
+embed = files('generators/embed.py')
 embedded = custom_target('embedded.c', output: 'embedded.c', depend_files: template_inputs,
   command: [python, embed, '@OUTPUT@', template_arguments])
 

@@ -6,7 +6,7 @@ installed_programs = [millrace_exe, millrace_client_exe, millrace_library, millr
 # The completions are made from `millrace --help`, so the program must run on this machine.
 if not meson.is_cross_build()
   installed_programs += custom_target('completions', output: ['millrace', '_millrace', 'millrace.fish'],
-    command: [python, files('../completions.py'), millrace_exe, '@OUTPUT@'], depends: millrace_client_exe,
+    command: [python, files('../generators/completions.py'), millrace_exe, '@OUTPUT@'], depends: millrace_client_exe,
     install: true, install_dir: [share / 'bash-completion/completions',
       share / 'zsh/site-functions', share / 'fish/vendor_completions.d'])
 endif

@@ -1,7 +1,7 @@
 # The numbers of shortest.c.
 powers_of_ten = custom_target('powers_of_ten', output: 'powers_of_ten.h',
-  command: [python, files('../../../tools/powers_of_ten.py'), '@OUTPUT@'],
-  depend_files: files('../../../tools/powers_of_ten.py'))
+  command: [python, files('../../../tools/generators/powers_of_ten.py'), '@OUTPUT@'],
+  depend_files: files('../../../tools/generators/powers_of_ten.py'))
 
 sql_formats_lib = static_library('sql_formats', powers_of_ten,
   'avro_columns.c',

@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
-"""What tools/generate.py refuses, with the line it blames, and a few things it must get right."""
+"""What tools/generators/generate.py refuses, with the line it blames, and a few things it must get right."""
 import pathlib
 import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 sys.dont_write_bytecode = True
-sys.path.insert(0, str(ROOT / 'tools'))
+sys.path.insert(0, str(ROOT / 'tools' / 'generators'))
 import generate  # noqa: E402
 
 DATA = 'data D  versions 0-3  flexible 2+\n'

@@ -29,7 +29,7 @@ def check(files: dict[str, str]) -> str:
 
 
 def main() -> None:
-    older = {"tools/generate.py": UNUSED + UNTYPED}
+    older = {"tools/generators/generate.py": UNUSED + UNTYPED}
     clean = check(older | {"tests/new.py": UNTYPED})
     assert clean.endswith("\n2 passed, 0 failed, 0 skipped\n"), clean
     planted = check(older | {"tests/new.py": UNUSED, "tools/new.py": UNTYPED})

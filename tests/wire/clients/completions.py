@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The completions for bash, zsh and fish that tools/completions.py makes offer what `--help` lists. Needs no broker."""
+"""The completions for bash, zsh and fish that tools/generators/completions.py makes offer what `--help` lists. Needs no broker."""
 
 import pathlib
 import re
@@ -34,7 +34,7 @@ def made() -> pathlib.Path:
     global _directory
     if _directory is None:
         _directory = tempfile.TemporaryDirectory(prefix="millrace-completions-")
-        harness.run([sys.executable, harness.ROOT / "tools" / "completions.py", harness.MILLRACE,
+        harness.run([sys.executable, harness.ROOT / "tools" / "generators" / "completions.py", harness.MILLRACE,
                      *(pathlib.Path(_directory.name, name) for name in FILES)])
     return pathlib.Path(_directory.name)
 

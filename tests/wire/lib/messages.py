@@ -24,7 +24,7 @@ ZERO_UUID = "0" * 32
 
 
 def _schema():
-    spec = importlib.util.spec_from_file_location("generate", ROOT / "tools" / "generate.py")
+    spec = importlib.util.spec_from_file_location("generate", ROOT / "tools" / "generators" / "generate.py")
     generate = importlib.util.module_from_spec(spec)
     spec.loader.exec_module(generate)
     return generate.parse((ROOT / "protocol" / "messages.schema").read_text())

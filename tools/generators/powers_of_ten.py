@@ -22,7 +22,7 @@ def leading_bits(exponent: int) -> int:
 
 def main(path: str) -> None:
     with open(path, "w", encoding="utf-8") as out:
-        out.write("/* Written by tools/powers_of_ten.py: do not edit. */\n")
+        out.write("/* Written by tools/generators/powers_of_ten.py: do not edit. */\n")
         out.write(f"enum {{ POWERS_FIRST = {FIRST} }};\n")
         out.write("/* powers[k - POWERS_FIRST]: the upper and the lower half of the bits of 10^k. */\n")
         out.write("static const uint64_t powers[][2] = {\n")

@@ -50,7 +50,7 @@ def rows(numbers):
 
 def main(path):
     with open(path, "w", encoding="utf-8") as out:
-        out.write("/* Written by tools/crc32c_tables.py: do not edit. */\n")
+        out.write("/* Written by tools/generators/crc32c_tables.py: do not edit. */\n")
         out.write("/* slice[k][b]: the crc of byte b followed by k zero bytes. */\n")
         out.write("static const uint32_t slice[8][256] = {\n")
         for table in slices():
