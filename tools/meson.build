@@ -52,7 +52,7 @@ subdir('mirror')
 
 install_man('millrace.1', 'millrace.3')
 
-test('tidy', files('tidy.py'), suite: 'tidy', protocol: 'tap')
-test('tidy-self-test', files('tidy.py'), args: ['--self-test'], suite: 'tidy', protocol: 'tap')
+test('tidy', files('checks/tidy.py'), suite: 'tidy', protocol: 'tap')
+test('tidy-self-test', files('checks/tidy.py'), args: ['--self-test'], suite: 'tidy', protocol: 'tap')
 test('metrics-list', files('metrics/list.py'), args: ['--check'], suite: 'tidy')
 test('testlog-self-test', files('checks/testlog.py'), args: ['--self-test'], suite: 'tidy', protocol: 'tap')

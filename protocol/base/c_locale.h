@@ -3,7 +3,7 @@
  *
  * The locale belongs to the program that contains the broker, and a plugin can set it, too. It may
  * have a decimal comma, letters above 127, another lower case of 'I' (Turkish), and translated
- * messages that are not UTF-8. tools/tidy.py bans the functions that depend on it.
+ * messages that are not UTF-8. tools/checks/tidy.py bans the functions that depend on it.
  *
  * The threads of the broker keep the program's locale, because they run the program's callbacks.
  */

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """tidy.py - the rules of the house that a compiler does not check.
 
-    tools/tidy.py             check the tree; TAP, one case per rule; exit 1 when a rule is broken
-    tools/tidy.py --self-test show for every rule that it finds a planted mistake
+    tools/checks/tidy.py             check the tree; TAP, one case per rule; exit 1 when a rule is broken
+    tools/checks/tidy.py --self-test show for every rule that it finds a planted mistake
 
 What a rule forbids and somebody must do all the same stands in EXEMPT with the reason. An exemption that
 nothing needs any more is a mistake too.
@@ -14,7 +14,7 @@ import sys
 import tempfile
 from collections.abc import Iterator
 
-ROOT = pathlib.Path(__file__).resolve().parents[1]
+ROOT = pathlib.Path(__file__).resolve().parents[2]
 
 # Who may include whom. millrace/processor.h is public and may be included from everywhere.
 ARROWS = {
@@ -379,7 +379,7 @@ def check(root):
         good = good and not mistakes
     idle = sorted(set(EXEMPT) - used)
     for rule, path in idle:
-        print(f"tools/tidy.py: nothing needs the exemption of {path} from '{rule}' any more", file=sys.stderr)
+        print(f"tools/checks/tidy.py: nothing needs the exemption of {path} from '{rule}' any more", file=sys.stderr)
     print("not ok" if idle else "ok", len(RULES) + 1, "- every exemption is needed")
     return good and not idle
 
