@@ -2,7 +2,7 @@
 #include "processors/activity.h"
 
 #include "protocol/base/mem.h"
-#include "protocol/numbers.h"
+#include "protocol/base/numbers.h"
 #include "storage/platform/clock.h"
 
 enum { WALL_CHECK_MS = 60 * 1000 };

@@ -9,8 +9,8 @@
  */
 #include <string.h>
 
-#include "processors/isolation/fields.h"
 #include "processors/processor.h"
+#include "protocol/base/fields.h"
 #include "protocol/base/mem.h"
 
 enum { PARTS_VERSION = 1 };

@@ -1,5 +1,5 @@
 /*
- * See saved_task.h. With the fields of isolation/fields.h, the layout is
+ * See saved_task.h. With the fields of protocol/base/fields.h, the layout is
  *
  *     u8 version | bytes checkpoint | bytes topic of each input, then of each store | bytes writers
  */
@@ -7,7 +7,7 @@
 
 #include <errno.h>
 
-#include "processors/isolation/fields.h"
+#include "protocol/base/fields.h"
 #include "protocol/base/mem.h"
 
 enum { SAVED_TASK_VERSION = 1 };

@@ -14,7 +14,7 @@
 
 #include <errno.h>
 
-#include "protocol/crc32c.h"
+#include "protocol/base/crc32c.h"
 #include "protocol/record.h"
 
 static const char *const outcome_texts[BATCH_OUTCOME_COUNT] = {

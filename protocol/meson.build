@@ -4,10 +4,12 @@ protocol_sources = files(
   'base/buffer.c',
   'base/bytes.c',
   'base/c_locale.c',
+  'base/crc32c.c',
   'base/encoding.c',
   'base/heap.c',
   'base/mem.c',
   'base/mem_headers.c',
+  'base/murmur2.c',
   'base/nearest.c',
   'base/process.c',
   'base/random.c',
@@ -16,17 +18,15 @@ protocol_sources = files(
   'base/thread.c',
   'base/tree.c',
   'base/url_passwords.c',
+  'base/varint.c',
   'batch.c',
   'codec.c',
   'compress.c',
-  'crc32c.c',
   'error.c',
   'frame.c',
   'header.c',
-  'murmur2.c',
   'record.c',
   'uuid.c',
-  'varint.c',
 )
 
 # The schema text becomes structs and tables: "protocol/messages.h", in the build directory.
@@ -34,11 +34,7 @@ generate = files('../tools/generators/generate.py')
 messages = custom_target('messages', input: 'messages.schema', output: ['messages.h', 'messages.c'],
   command: [python, generate, '@INPUT@', '@OUTPUT0@', '@OUTPUT1@'], depend_files: generate)
 
-# The numbers of crc32c.c, all from one polynomial.
-crc32c_tables = custom_target('crc32c_tables', output: 'crc32c_tables.h',
-  command: [python, files('../tools/generators/crc32c_tables.py'), '@OUTPUT@'],
-  depend_files: files('../tools/generators/crc32c_tables.py'))
-
+subdir('base')
 codec_deps = [dependency('zlib'), dependency('snappy'), dependency('liblz4'), dependency('libzstd')]
 
 protocol_lib = static_library('protocol', protocol_sources, messages, crc32c_tables,

@@ -14,7 +14,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "protocol/crc32c.h"
+#include "protocol/base/crc32c.h"
 
 /* ---- reading ------------------------------------------------------------------------------- */
 

@@ -19,9 +19,9 @@
 
 #include "protocol/base/bytes.h"
 #include "protocol/base/check.h"
+#include "protocol/base/varint.h"
 #include "protocol/batch.h"
 #include "protocol/compress.h"
-#include "protocol/varint.h"
 
 /* ---- reading ------------------------------------------------------------------------------- */
 

@@ -3,7 +3,7 @@
 
 #include <inttypes.h>
 
-#include "protocol/numbers.h"
+#include "protocol/base/numbers.h"
 #include "storage/storage_internal.h"
 
 const struct clock_steps *aging_update(struct storage *storage)

@@ -18,9 +18,9 @@
 #include <stdint.h>
 
 #include "protocol/base/bytes.h"
+#include "protocol/base/cursor.h"
 #include "protocol/base/list.h"
 #include "storage/platform/timers.h"
-#include "storage/segment/cursor.h"
 
 struct storage;
 

@@ -6,8 +6,8 @@
 #include <errno.h>
 #include <string.h>
 
+#include "protocol/base/crc32c.h"
 #include "protocol/base/mem.h"
-#include "protocol/crc32c.h"
 #include "storage/platform/disk_rewrite.h"
 #include "storage/wal/durability_rules.h"
 

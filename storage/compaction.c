@@ -27,7 +27,7 @@
 
 #include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
-#include "protocol/numbers.h"
+#include "protocol/base/numbers.h"
 #include "storage/compaction/cleaner.h"
 #include "storage/rolling.h"
 #include "storage/storage_internal.h"

@@ -41,8 +41,8 @@
 
 #include <stdbool.h>
 
+#include "protocol/base/cursor.h"
 #include "storage/platform/timers.h"
-#include "storage/segment/cursor.h"
 #include "storage/storage.h"
 
 struct compaction_round;

@@ -20,10 +20,10 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "protocol/base/cursor.h"
 #include "protocol/base/heap.h"
 #include "protocol/base/tree.h"
 #include "protocol/batch.h"
-#include "storage/segment/cursor.h"
 #include "storage/segment/epochs.h"
 #include "storage/segment/segment.h"
 #include "storage/storage.h"

@@ -15,10 +15,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "protocol/base/cursor.h"
 #include "protocol/base/list.h"
 #include "protocol/base/tree.h"
 #include "protocol/batch.h"
-#include "storage/segment/cursor.h"
 #include "storage/storage.h"
 
 struct clock_steps;

@@ -1,8 +1,8 @@
 /* See rolling.h. */
 #include "storage/rolling.h"
 
+#include "protocol/base/numbers.h"
 #include "protocol/batch.h"
-#include "protocol/numbers.h"
 #include "storage/storage_internal.h"
 
 /* Return a pseudo-random number below `below`. It depends only on the segment, so a replay gets the

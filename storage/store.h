@@ -11,8 +11,8 @@
 #include <stdint.h>
 
 #include "protocol/base/bytes.h"
+#include "protocol/base/cursor.h"
 #include "protocol/base/tree.h"
-#include "storage/segment/cursor.h"
 #include "storage/storage.h"
 
 enum { STORE_KINDS = 64 }; /* all values of enum store_kind are smaller */

@@ -19,8 +19,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "protocol/base/cursor.h"
 #include "protocol/base/list.h"
-#include "storage/segment/cursor.h"
 #include "storage/storage.h"
 
 struct producer;

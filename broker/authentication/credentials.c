@@ -6,9 +6,9 @@
 #include <openssl/rand.h>
 
 #include "broker/request/broker.h"
+#include "protocol/base/cursor.h"
 #include "protocol/base/mem.h"
 #include "protocol/error.h"
-#include "storage/segment/cursor.h"
 
 enum {
     VALUE_FORMAT = 1,

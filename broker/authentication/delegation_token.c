@@ -1,8 +1,8 @@
 /* See delegation_token.h. */
 #include "broker/authentication/delegation_token.h"
 
-#include "protocol/numbers.h"
-#include "storage/segment/cursor.h"
+#include "protocol/base/cursor.h"
+#include "protocol/base/numbers.h"
 
 enum { VALUE_FORMAT = 1 };
 

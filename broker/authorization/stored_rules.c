@@ -4,7 +4,7 @@
 #include <errno.h>
 
 #include "broker/config/config.h"
-#include "storage/segment/cursor.h"
+#include "protocol/base/cursor.h"
 
 enum { VALUE_FORMAT = 1 };
 

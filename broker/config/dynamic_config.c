@@ -16,8 +16,8 @@
 #include <string.h>
 
 #include "broker/config/config_table.h"
+#include "protocol/base/cursor.h"
 #include "protocol/base/mem.h"
-#include "storage/segment/cursor.h"
 #include "storage/storage.h"
 
 enum { VALUE_FORMAT = 1, LEVELS = 2 };

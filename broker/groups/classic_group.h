@@ -27,9 +27,9 @@
 
 #include "broker/groups/group.h"
 #include "protocol/base/bytes.h"
+#include "protocol/base/cursor.h"
 #include "protocol/base/heap.h"
 #include "protocol/base/list.h"
-#include "storage/segment/cursor.h"
 
 enum classic_state {
     CLASSIC_EMPTY,

@@ -21,8 +21,8 @@
 #include <string.h>
 
 #include "broker/groups/consumer_group.h"
+#include "protocol/base/cursor.h"
 #include "protocol/base/mem.h"
-#include "storage/segment/cursor.h"
 
 enum { GROUP_ROW_FORMAT = 1, MEMBER_ROW_FORMAT = 1 };
 

@@ -3,8 +3,8 @@
 
 #include <string.h>
 
+#include "protocol/base/cursor.h"
 #include "protocol/base/mem.h"
-#include "storage/segment/cursor.h"
 
 static size_t group_base_size(const struct group *group)
 {

@@ -38,7 +38,7 @@
 #include "broker/transactions/transaction_coordinator.h"
 #include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
-#include "protocol/numbers.h"
+#include "protocol/base/numbers.h"
 
 /* A committed offset that is too old, or whose topic was deleted. `stays` is set if the offset is
  * still in use and must be kept. */

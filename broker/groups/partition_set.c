@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "protocol/base/cursor.h"
 #include "protocol/base/mem.h"
-#include "storage/segment/cursor.h"
 
 static int partition_compare(const void *a, const void *b)
 {

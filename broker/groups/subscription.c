@@ -9,8 +9,8 @@
 #include <xxhash.h>
 
 #include "broker/groups/group.h"
+#include "protocol/base/cursor.h"
 #include "protocol/base/mem.h"
-#include "storage/segment/cursor.h"
 
 /* ---- names ---- */
 

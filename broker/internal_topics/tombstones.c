@@ -15,8 +15,8 @@
 #include "broker/internal_topics/virtual_topic.h"
 #include "broker/request/broker.h"
 #include "broker/request/commit.h"
+#include "protocol/base/cursor.h"
 #include "protocol/base/mem.h"
-#include "storage/segment/cursor.h"
 #include "storage/storage.h"
 
 enum { MARK = 'T', KEY_SIZE = 1 + 8 + 1 + 2 };

@@ -10,9 +10,9 @@
 
 #include "broker/library/library.h"
 #include "protocol/base/mem.h"
+#include "protocol/base/murmur2.h"
 #include "protocol/compress.h"
 #include "protocol/error.h"
-#include "protocol/murmur2.h"
 #include "protocol/record.h"
 #include "storage/error_text.h"
 

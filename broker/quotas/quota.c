@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "protocol/base/check.h"
-#include "storage/segment/cursor.h"
+#include "protocol/base/cursor.h"
 
 enum { VALUE_FORMAT = 1, NAME_ABSENT = 0, NAME_DEFAULT = 1, NAME_GIVEN = 2 };
 

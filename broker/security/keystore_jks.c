@@ -14,8 +14,8 @@
 #include <openssl/sha.h>
 
 #include "broker/security/keystore.h"
+#include "protocol/base/cursor.h"
 #include "protocol/base/mem.h"
-#include "storage/segment/cursor.h"
 
 enum {
     JKS_KEY = 1,

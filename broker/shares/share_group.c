@@ -19,9 +19,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "protocol/base/cursor.h"
 #include "protocol/base/mem.h"
 #include "protocol/error.h"
-#include "storage/segment/cursor.h"
 
 static const struct group_operations operations;
 

@@ -16,7 +16,7 @@
 
 #include "broker/request/mutation.h"
 #include "protocol/base/mem.h"
-#include "protocol/varint.h"
+#include "protocol/base/varint.h"
 
 enum { ENCODING = 1, DELIVERY_MAX = UINT16_MAX };
 

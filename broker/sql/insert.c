@@ -8,7 +8,7 @@
 #include "processors/sql/live/declare.h"
 #include "processors/sql/rows/written.h"
 #include "protocol/base/mem.h"
-#include "protocol/murmur2.h"
+#include "protocol/base/murmur2.h"
 #include "protocol/record.h"
 #include "storage/error_text.h"
 

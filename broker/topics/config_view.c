@@ -8,8 +8,8 @@
 #include "broker/request/access.h"
 #include "broker/request/broker.h"
 #include "broker/request/response.h"
+#include "protocol/base/cursor.h"
 #include "protocol/error.h"
-#include "storage/segment/cursor.h"
 
 int16_t config_view_refusal(
     const struct request *request, int32_t operation, int8_t type, struct bytes name)

@@ -23,9 +23,9 @@
 #include <string.h>
 
 #include "broker/request/mutation.h"
+#include "protocol/base/cursor.h"
 #include "protocol/base/mem.h"
 #include "protocol/error.h"
-#include "storage/segment/cursor.h"
 
 enum { TRANSACTION_FORMAT = 1, PARTITION_SIZE = 20 };
 

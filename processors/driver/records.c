@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/murmur2.h"
+#include "protocol/base/murmur2.h"
 
 struct listed_record *records_add(struct records *records, const struct record_view *record)
 {

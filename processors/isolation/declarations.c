@@ -9,9 +9,9 @@
  */
 #include "processors/isolation/declarations.h"
 
-#include "processors/isolation/fields.h"
 #include "processors/plugin/module.h"
 #include "processors/plugin/settings.h"
+#include "protocol/base/fields.h"
 
 enum {
     LIST_MAX = 1024,      /* no list can be longer; module_check knows the exact limits */

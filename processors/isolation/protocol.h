@@ -23,8 +23,8 @@
 #ifndef PROCESSORS_ISOLATION_PROTOCOL_H
 #define PROCESSORS_ISOLATION_PROTOCOL_H
 
-#include "processors/isolation/fields.h"
 #include "processors/task/task.h"
+#include "protocol/base/fields.h"
 
 enum { PROTOCOL_VERSION = 7 };
 

@@ -2,8 +2,8 @@
 #ifndef PROCESSORS_ISOLATION_QUERY_MESSAGE_H
 #define PROCESSORS_ISOLATION_QUERY_MESSAGE_H
 
-#include "processors/isolation/fields.h"
 #include "processors/task/task.h"
+#include "protocol/base/fields.h"
 
 /* Append the query that the broker has set in the task. */
 void query_write(const struct task *task, struct out *out);

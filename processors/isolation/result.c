@@ -10,7 +10,7 @@
  */
 #include "processors/isolation/result.h"
 
-#include "processors/isolation/fields.h"
+#include "protocol/base/fields.h"
 #include "protocol/base/mem.h"
 
 enum {

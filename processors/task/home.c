@@ -4,7 +4,7 @@
 #include <zlib.h>
 
 #include "processors/task/store.h"
-#include "protocol/murmur2.h"
+#include "protocol/base/murmur2.h"
 
 uint64_t home_hash(struct bytes record_key)
 {

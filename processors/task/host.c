@@ -16,8 +16,8 @@
 #include "processors/task/record_clock.h"
 #include "processors/task/task.h"
 #include "protocol/base/mem.h"
+#include "protocol/base/murmur2.h"
 #include "protocol/base/scope.h"
-#include "protocol/murmur2.h"
 
 enum { HEADERS_MAX = 100000, WHY_MAX = 200, LINE_MAX_LEN = 500, METRIC_NAME_MAX = 100 };
 

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "protocol/numbers.h"
+#include "protocol/base/numbers.h"
 
 void clock_steps_init(struct clock_steps *steps, struct clock *clock)
 {

@@ -8,7 +8,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "storage/segment/cursor.h"
+#include "protocol/base/cursor.h"
 
 struct epoch_start {
     int64_t offset;

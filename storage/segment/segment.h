@@ -36,9 +36,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "protocol/base/cursor.h"
 #include "protocol/base/list.h"
 #include "storage/platform/disk.h"
-#include "storage/segment/cursor.h"
 #include "storage/segment/index.h"
 #include "storage/segment/verified_ranges.h"
 

@@ -18,8 +18,8 @@
 
 #include <errno.h>
 
+#include "protocol/base/crc32c.h"
 #include "protocol/base/mem.h"
-#include "protocol/crc32c.h"
 #include "storage/wal/durability_rules.h"
 
 enum { HEADERS_WINDOW = 4096 };

@@ -45,8 +45,8 @@
 #include <sys/mman.h>
 
 #include "protocol/base/c_locale.h"
+#include "protocol/base/crc32c.h"
 #include "protocol/base/mem.h"
-#include "protocol/crc32c.h"
 #include "storage/platform/disk_rewrite.h"
 #include "storage/wal/durability_rules.h"
 #include "storage/wal/wal_boot.h"

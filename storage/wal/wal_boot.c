@@ -5,8 +5,8 @@
 
 #include "protocol/base/bytes.h"
 #include "protocol/base/c_locale.h"
+#include "protocol/base/crc32c.h"
 #include "protocol/base/mem.h"
-#include "protocol/crc32c.h"
 
 enum { BOOT_MAGIC = 0x544f4f42, BOOT_SIZE = 20, BOOT_CRC = 16 };
 

@@ -6,7 +6,7 @@
 #include <xxhash.h>
 
 #include "protocol/base/bytes.h"
-#include "protocol/crc32c.h"
+#include "protocol/base/crc32c.h"
 #include "storage/wal/durability_rules.h"
 #include "storage/wal/wal.h"
 

@@ -66,8 +66,8 @@
 #include <string.h>
 
 #include "protocol/base/c_locale.h"
+#include "protocol/base/crc32c.h"
 #include "protocol/base/mem.h"
-#include "protocol/crc32c.h"
 #include "storage/wal/durability_rules.h"
 
 enum {

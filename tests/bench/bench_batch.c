@@ -12,10 +12,10 @@
 #include <stdlib.h>
 #include <time.h>
 
+#include "protocol/base/crc32c.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/random.h"
 #include "protocol/batch.h"
-#include "protocol/crc32c.h"
 #include "protocol/record.h"
 
 enum { BATCH_BYTES = 64 << 10, RUN_BYTES = 256 << 20 };

@@ -18,8 +18,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "protocol/base/crc32c.h"
 #include "protocol/base/mem.h"
-#include "protocol/crc32c.h"
 #include "storage/wal/wal.h"
 #include "storage/wal/wal_format.h"
 #include "tests/sim/machine/sim.h"

@@ -6,8 +6,8 @@
  */
 #include <inttypes.h>
 
+#include "protocol/base/crc32c.h"
 #include "protocol/base/mem.h"
-#include "protocol/crc32c.h"
 #include "protocol/error.h"
 #include "protocol/record.h"
 #include "tools/bench/bench.h"

@@ -12,8 +12,8 @@
 #include <unistd.h>
 
 #include "protocol/base/mem.h"
+#include "protocol/base/numbers.h"
 #include "protocol/error.h"
-#include "protocol/numbers.h"
 #include "tools/bench/bench.h"
 
 enum { EVENTS_MAX = 64, CHECK_NS = 250 * 1000 * 1000, RETRY_MS = 5 };

@@ -6,8 +6,8 @@
  *
  * The checksum is combined from that of the head and that of the tail, which is computed once.
  */
+#include "protocol/base/crc32c.h"
 #include "protocol/base/mem.h"
-#include "protocol/crc32c.h"
 #include "protocol/error.h"
 #include "protocol/record.h"
 #include "tools/bench/bench.h"

@@ -4,7 +4,7 @@
 #include <sys/eventfd.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/numbers.h"
+#include "protocol/base/numbers.h"
 #include "tools/cluster/worker.h"
 
 enum { NUMBER_SIZE = 24 };

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/numbers.h"
+#include "protocol/base/numbers.h"
 #include "tools/cluster/job.h"
 #include "tools/link_request.h"
 

@@ -6,7 +6,7 @@
  * it is not repeated if its response is lost: the attempt ends, and the next one raises the epoch.
  */
 #include "protocol/base/mem.h"
-#include "protocol/numbers.h"
+#include "protocol/base/numbers.h"
 #include "tools/cluster/own_producer.h"
 
 enum { KEY_GROUP = 0, KEY_TRANSACTION = 1 };

@@ -2,7 +2,7 @@
 #include <errno.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/numbers.h"
+#include "protocol/base/numbers.h"
 #include "tools/cluster/committed.h"
 #include "tools/cluster/fetcher.h"
 #include "tools/cluster/job.h"

@@ -1,7 +1,7 @@
 /* When a fetcher sends its requests, and how it waits for the responses. See fetcher.h. */
 #include "tools/cluster/fetcher.h"
 
-#include "protocol/numbers.h"
+#include "protocol/base/numbers.h"
 #include "tools/cluster/job.h"
 
 enum {

@@ -5,7 +5,7 @@
  * batch can't overtake another one.
  */
 #include "protocol/base/mem.h"
-#include "protocol/numbers.h"
+#include "protocol/base/numbers.h"
 #include "tools/cluster/own_producer.h"
 
 enum {

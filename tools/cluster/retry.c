@@ -1,7 +1,7 @@
 /* Decides whether a task's own producer tries again after an error. See own_producer.h. */
 #include <errno.h>
 
-#include "protocol/numbers.h"
+#include "protocol/base/numbers.h"
 #include "tools/cluster/own_producer.h"
 
 /* The first pause is short, because Kafka refuses the start of a transaction until it has written

@@ -6,7 +6,7 @@
  */
 #include <errno.h>
 
-#include "protocol/numbers.h"
+#include "protocol/base/numbers.h"
 #include "tools/cluster/worker.h"
 
 enum {

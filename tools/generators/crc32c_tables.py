@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Writes protocol/crc32c_tables.h: the numbers behind protocol/crc32c.c, all from one polynomial.
+"""Writes protocol/base/crc32c_tables.h: the numbers behind protocol/base/crc32c.c, all from one polynomial.
 
 usage: crc32c_tables.py OUTPUT
 """

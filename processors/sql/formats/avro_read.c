@@ -11,7 +11,7 @@
 #include "processors/sql/formats/iso_time.h"
 #include "processors/sql/formats/uuid_text.h"
 #include "protocol/base/mem.h"
-#include "protocol/varint.h"
+#include "protocol/base/varint.h"
 
 enum { EMPTY_ITEMS_MAX = 1000 }; /* in one block */
 

@@ -13,7 +13,7 @@
 #include "processors/sql/formats/record_error.h"
 #include "processors/sql/formats/uuid_text.h"
 #include "protocol/base/base64.h"
-#include "protocol/varint.h"
+#include "protocol/base/varint.h"
 
 enum { DEFAULT_LEN_MAX = 1 << 20 };
 

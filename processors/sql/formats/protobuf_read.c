@@ -19,7 +19,7 @@
 #include "processors/sql/formats/json_write.h"
 #include "processors/sql/formats/protobuf_schema.h"
 #include "protocol/base/mem.h"
-#include "protocol/varint.h"
+#include "protocol/base/varint.h"
 
 enum { FIRST_MARKS = 512 };
 

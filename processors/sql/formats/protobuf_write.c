@@ -10,7 +10,7 @@
 #include "processors/sql/formats/protobuf_schema.h"
 #include "processors/sql/formats/record_error.h"
 #include "protocol/base/base64.h"
-#include "protocol/varint.h"
+#include "protocol/base/varint.h"
 
 struct protobuf_writer {
     struct output data;

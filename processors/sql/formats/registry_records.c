@@ -6,7 +6,7 @@
 #include "processors/sql/formats/output.h"
 #include "processors/sql/formats/protobuf.h"
 #include "processors/sql/formats/registry.h"
-#include "protocol/varint.h"
+#include "protocol/base/varint.h"
 
 enum { FRAME_SIZE = 5 };
 

@@ -2,8 +2,8 @@
 #include "broker/groups/partition_set.h"
 #include "tests/test.h"
 
+#include "protocol/base/cursor.h"
 #include "protocol/base/random.h"
-#include "storage/segment/cursor.h"
 
 enum { TOPICS = 3, PARTITIONS = 5, ALL = TOPICS * PARTITIONS };
 

@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/murmur2.h"
+#include "protocol/base/murmur2.h"
 #include "tests/unit/library/library_test.h"
 
 /* ---- write and read -------------------------------------------------------------------------- */

@@ -1,6 +1,6 @@
 /* Internal topics when processors fail, are replaced or unloaded, and when the input is silent. */
 #include "processors/plugin/internal_topics.h"
-#include "protocol/murmur2.h"
+#include "protocol/base/murmur2.h"
 #include "tests/unit/processors/internal_modules.h"
 
 /* ---- silence, failures and changes ----------------------------------------------------------- */

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "processors/plugin/module.h"
-#include "protocol/murmur2.h"
+#include "protocol/base/murmur2.h"
 #include "tests/sim/processors/feature_plugin.h"
 #include "tests/unit/processors/task_world.h"
 

@@ -5,9 +5,9 @@
 #include <lz4frame.h>
 #include <string.h>
 
+#include "protocol/base/crc32c.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/random.h"
-#include "protocol/crc32c.h"
 #include "protocol/record.h"
 #include "tests/test.h"
 #include "tests/unit/protocol/golden_batches.h"

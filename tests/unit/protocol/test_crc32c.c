@@ -1,6 +1,6 @@
 /* CRC-32C: known results, and a comparison of both implementations with each other and with the
  * definition. */
-#include "protocol/crc32c.h"
+#include "protocol/base/crc32c.h"
 
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* Kafka's hash of record keys. The expected values are those of the Java client (UtilsTest,
  * kafka-clients 4.3.1). */
-#include "protocol/murmur2.h"
+#include "protocol/base/murmur2.h"
 
 #include "tests/test.h"
 

@@ -8,8 +8,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "protocol/base/crc32c.h"
 #include "protocol/base/mem.h"
-#include "protocol/crc32c.h"
 #include "protocol/record.h"
 #include "storage/checkpoint_file.h"
 #include "tests/test.h"

@@ -9,8 +9,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "protocol/base/crc32c.h"
 #include "protocol/base/mem.h"
-#include "protocol/crc32c.h"
 #include "storage/wal/wal_format.h"
 #include "tests/test.h"
 #include "tests/unit/storage/wal_test.h"

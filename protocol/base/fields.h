@@ -8,8 +8,8 @@
  * set, and this field and all later ones are read as 0 or NULL. So the caller checks only once, at
  * the end (fields_end).
  */
-#ifndef PROCESSORS_ISOLATION_FIELDS_H
-#define PROCESSORS_ISOLATION_FIELDS_H
+#ifndef PROTOCOL_BASE_FIELDS_H
+#define PROTOCOL_BASE_FIELDS_H
 
 #include <errno.h>
 #include <stdbool.h>

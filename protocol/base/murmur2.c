@@ -1,6 +1,6 @@
 /* MurmurHash2. See murmur2.h. It processes four bytes at a time, little-endian, then the last one
  * to three. */
-#include "protocol/murmur2.h"
+#include "protocol/base/murmur2.h"
 
 #include "protocol/base/check.h"
 

@@ -7,8 +7,8 @@
  * different number. Like Kafka, the functions accept a number with more bytes than it needs. They
  * always write the shortest form.
  */
-#ifndef PROTOCOL_VARINT_H
-#define PROTOCOL_VARINT_H
+#ifndef PROTOCOL_BASE_VARINT_H
+#define PROTOCOL_BASE_VARINT_H
 
 #include <stdbool.h>
 #include <stddef.h>

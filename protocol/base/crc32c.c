@@ -21,13 +21,13 @@
  * long run after a change of a few bytes, without reading the run again. The inversions at the
  * start and the end cancel out.
  */
-#include "protocol/crc32c.h"
+#include "protocol/base/crc32c.h"
 
 #include <string.h>
 
 #include "protocol/base/bytes.h"
 #include "protocol/base/check.h"
-#include "protocol/crc32c_tables.h"
+#include "protocol/base/crc32c_tables.h"
 
 uint32_t crc32c_by_table(uint32_t seed, const void *data, size_t len)
 {

@@ -1,6 +1,6 @@
 /* Reads varints of any length. See varint.h, whose inline functions read varints of one or two
  * bytes themselves. */
-#include "protocol/varint.h"
+#include "protocol/base/varint.h"
 
 const uint8_t *varint_read_raw(const uint8_t *at, const uint8_t *end, int bits, uint64_t *ret)
 {

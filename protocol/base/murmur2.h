@@ -4,8 +4,8 @@
  * librdkafka uses the same hash if `partitioner` is "murmur2" or "murmur2_random". Its default,
  * "consistent_random", uses CRC-32 instead.
  */
-#ifndef PROTOCOL_MURMUR2_H
-#define PROTOCOL_MURMUR2_H
+#ifndef PROTOCOL_BASE_MURMUR2_H
+#define PROTOCOL_BASE_MURMUR2_H
 
 #include <stdint.h>
 

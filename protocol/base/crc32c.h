@@ -4,8 +4,8 @@
  * Pure functions, usable from any thread. They use the processor's crc instruction if it has one;
  * the result is always the same.
  */
-#ifndef PROTOCOL_CRC32C_H
-#define PROTOCOL_CRC32C_H
+#ifndef PROTOCOL_BASE_CRC32C_H
+#define PROTOCOL_BASE_CRC32C_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -6,8 +6,8 @@
  *
  * The functions out_* encode the same integers.
  */
-#ifndef STORAGE_SEGMENT_CURSOR_H
-#define STORAGE_SEGMENT_CURSOR_H
+#ifndef PROTOCOL_BASE_CURSOR_H
+#define PROTOCOL_BASE_CURSOR_H
 
 #include <stdbool.h>
 #include <stddef.h>
