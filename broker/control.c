@@ -15,9 +15,9 @@
 
 #include "broker/config/json_text.h"
 #include "broker/request/client_log.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
-#include "protocol/base/url_passwords.h"
+#include "protocol/text/c_locale.h"
+#include "protocol/text/url_passwords.h"
 
 enum {
     PATH_MAX_LEN = 2048,

@@ -7,9 +7,9 @@
 #include "broker/metrics_json.h"
 #include "broker/request/request.h"
 #include "processors/processors.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
-#include "protocol/base/url_passwords.h"
+#include "protocol/text/c_locale.h"
+#include "protocol/text/url_passwords.h"
 
 static json_t *listeners_as_json(const struct listeners *listeners)
 {

@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "broker/control.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/c_locale.h"
 #include "storage/backup.h"
 #include "storage/platform/disk_parents.h"
 

@@ -7,8 +7,8 @@
 #include "broker/control.h"
 #include "broker/state_json.h"
 #include "processors/queries.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/c_locale.h"
 
 enum { POSITION_SIZE = 100 };
 

@@ -4,8 +4,8 @@
 
 #include "broker/control.h"
 #include "processors/transfer.h"
-#include "protocol/base/base64.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/base64.h"
 #include "storage/error_text.h"
 
 static void refuse(struct control_request *request, int status, const struct transfer *transfer)

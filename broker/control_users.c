@@ -5,9 +5,9 @@
 
 #include "broker/authentication/credentials.h"
 #include "broker/control.h"
-#include "protocol/base/base64.h"
 #include "protocol/base/mem.h"
 #include "protocol/error.h"
+#include "protocol/text/base64.h"
 #include "storage/error_text.h"
 
 /* ---- list ---- */

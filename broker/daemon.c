@@ -20,8 +20,8 @@
 #include "broker/server.h"
 #include "broker/server_files.h"
 #include "broker/setup/secure_setup.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/c_locale.h"
 
 enum {
     LOG_LINE_SIZE = 1280,

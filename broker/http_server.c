@@ -7,9 +7,9 @@
 #include "broker/http_server.h"
 
 #include "broker/network/watch.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/scope.h"
+#include "protocol/text/c_locale.h"
 
 enum { READ_SIZE = 16 * 1024 };
 

@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "processors/sql/formats/iso_time.h"
-#include "protocol/base/terminal.h"
+#include "protocol/text/terminal.h"
 
 size_t log_line_format(
     char *to, size_t size, int64_t wall_ms, enum log_level level, const char *text)

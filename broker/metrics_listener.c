@@ -7,8 +7,8 @@
 
 #include "broker/config/config.h"
 #include "broker/metrics_text.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/c_locale.h"
 
 /* ---- response ---- */
 

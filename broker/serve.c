@@ -19,10 +19,10 @@
 #include "broker/request/api.h"
 #include "broker/security/tls_context.h"
 #include "broker/setup/secure_setup.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
-#include "protocol/base/terminal.h"
 #include "protocol/messages.h"
+#include "protocol/text/c_locale.h"
+#include "protocol/text/terminal.h"
 #include "storage/platform/read_file.h"
 
 enum { FILE_SIZE_MAX = 4 * 1024 * 1024 };

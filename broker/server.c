@@ -18,9 +18,9 @@
 
 #include "broker/network/watch.h"
 #include "broker/server_disk.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/thread.h"
+#include "protocol/text/c_locale.h"
 
 /* ---- the log ---- */
 

@@ -5,8 +5,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/c_locale.h"
 #include "storage/check.h"
 #include "storage/manifest.h"
 #include "storage/platform/disk_memory.h"

@@ -5,8 +5,8 @@
 #include <stdio.h>
 
 #include "processors/include/millrace/processor.h"
-#include "protocol/base/base64.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/base64.h"
 
 enum { NAME_SIZE = 32 };
 

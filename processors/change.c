@@ -20,8 +20,8 @@
 #include "processors/growth.h"
 #include "processors/positions.h"
 #include "processors/repartition.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/c_locale.h"
 #include "storage/error_text.h"
 
 /* Return the processor of the change that follows `after` in the list of processors, or the first

@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "processors/engine.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/c_locale.h"
 
 int processor_start_lane(struct processor *processor, struct lane *lane)
 {

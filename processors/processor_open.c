@@ -14,8 +14,8 @@
 #include "processors/plugin/module.h"
 #include "processors/processor.h"
 #include "processors/sql/live/module.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/c_locale.h"
 
 /* Make a module of the queries in the setting `sql`. */
 static int processor_open_queries(struct processor *processor)

@@ -6,8 +6,8 @@
 #include "processors/growth.h"
 #include "processors/plugin/targets.h"
 #include "processors/processor.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/c_locale.h"
 
 void processor_name_targets(struct processor *processor)
 {

@@ -6,8 +6,8 @@
 
 #include "processors/positions.h"
 #include "processors/repartition_rows.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/c_locale.h"
 
 enum {
     RETRY_MS = 10,        /* storage has no memory for a write batch */

@@ -13,8 +13,8 @@
 #include <string.h>
 
 #include "processors/processor.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/c_locale.h"
 
 /* The offset of a partition at the time to which a processor is rewound. */
 struct rewind_lookup {

@@ -5,8 +5,8 @@
 #include "processors/conversions.h"
 #include "processors/globals.h"
 #include "processors/runner.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/c_locale.h"
 #include "storage/error_text.h"
 #include "storage/put_durability.h"
 

@@ -4,8 +4,8 @@
 
 #include "processors/growth.h"
 #include "processors/runner.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/c_locale.h"
 
 int64_t runner_input_end(const struct runner_input *input)
 {

@@ -11,8 +11,8 @@
 #include <string.h>
 
 #include "processors/runner.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/c_locale.h"
 
 enum { WRITERS_VERSION = 1, INPUT_HEAD_SIZE = 20 };
 

@@ -12,8 +12,8 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/c_locale.h"
 #include "storage/platform/disk_overlay.h"
 #include "storage/read.h"
 #include "storage/recovery.h"

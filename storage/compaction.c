@@ -25,9 +25,9 @@
 #include <errno.h>
 #include <inttypes.h>
 
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/numbers.h"
+#include "protocol/text/c_locale.h"
 #include "storage/compaction/cleaner.h"
 #include "storage/rolling.h"
 #include "storage/storage_internal.h"

@@ -3,7 +3,7 @@
 
 #include <errno.h>
 
-#include "protocol/base/c_locale.h"
+#include "protocol/text/c_locale.h"
 #include "storage/platform/disk_memory.h"
 #include "storage/storage_internal.h"
 

@@ -14,8 +14,8 @@
 #include <errno.h>
 #include <inttypes.h>
 
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/c_locale.h"
 #include "storage/read.h"
 #include "storage/segment/footer.h"
 #include "storage/segment/verify.h"

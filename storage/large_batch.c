@@ -21,8 +21,8 @@
 #include <errno.h>
 #include <string.h>
 
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/c_locale.h"
 #include "storage/storage_internal.h"
 #include "storage/wal/durability_rules.h"
 

@@ -8,8 +8,8 @@
 #include <string.h>
 #include <xxhash.h>
 
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/c_locale.h"
 
 /* The limit is enough for ten million files. */
 enum { END_LINE_LEN = sizeof("end 0123456789abcdef\n") - 1, MANIFEST_BYTES_MAX = 1 << 30 };

@@ -23,8 +23,8 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/c_locale.h"
 #include "storage/segment/file_range.h"
 #include "storage/storage_internal.h"
 

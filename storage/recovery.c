@@ -29,8 +29,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/c_locale.h"
 #include "storage/checkpoint_file.h"
 #include "storage/listing.h"
 #include "storage/loss_report.h"

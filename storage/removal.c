@@ -16,8 +16,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/c_locale.h"
 #include "storage/listing.h"
 #include "storage/storage_internal.h"
 #include "storage/wal/durability_rules.h"

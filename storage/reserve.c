@@ -6,8 +6,8 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/c_locale.h"
 #include "storage/storage_internal.h"
 
 uint64_t reserve_size(const struct storage *storage)

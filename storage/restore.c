@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/c_locale.h"
 #include "storage/check.h"
 #include "storage/manifest.h"
 #include "storage/platform/disk_parents.h"

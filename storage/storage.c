@@ -11,8 +11,8 @@
 #include <errno.h>
 #include <string.h>
 
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/c_locale.h"
 #include "storage/completion.h"
 #include "storage/measures.h"
 #include "storage/read.h"

@@ -15,8 +15,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "protocol/base/c_locale.h"
 #include "protocol/compress.h"
+#include "protocol/text/c_locale.h"
 
 /* ---- parsers and printers of types ----------------------------------------------------------- */
 

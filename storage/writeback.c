@@ -18,8 +18,8 @@
 #include <errno.h>
 #include <string.h>
 
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/c_locale.h"
 #include "storage/error_text.h"
 #include "storage/reserve.h"
 #include "storage/storage_internal.h"

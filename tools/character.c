@@ -5,7 +5,7 @@
 #include <string.h>
 #include <wchar.h>
 
-#include "protocol/base/terminal.h"
+#include "protocol/text/terminal.h"
 
 enum { UTF8_MAX = 4 }; /* bytes of a character */
 

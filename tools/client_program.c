@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/base/terminal.h"
+#include "protocol/text/terminal.h"
 #include "tools/command.h"
 
 enum { LINK_SIZE = 4096 };

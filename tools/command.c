@@ -18,8 +18,8 @@
 #include <string.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/base/nearest.h"
-#include "protocol/base/terminal.h"
+#include "protocol/text/nearest.h"
+#include "protocol/text/terminal.h"
 
 enum { PATH_SIZE = 128, ERROR_SIZE = 512, HELP_COLUMN = 30 };
 

@@ -1,7 +1,7 @@
 /* print_json.c - see print_json.h. */
 #include "tools/print_json.h"
 
-#include "protocol/base/terminal.h"
+#include "protocol/text/terminal.h"
 
 static int append(const char *text, size_t len, void *out)
 {

@@ -15,7 +15,7 @@
 
 #include "protocol/base/bytes.h"
 #include "protocol/base/mem.h"
-#include "protocol/base/terminal.h"
+#include "protocol/text/terminal.h"
 #include "tools/control.h"
 #include "tools/print_json.h"
 #include "tools/process_load.h"

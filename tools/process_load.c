@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/base/terminal.h"
+#include "protocol/text/terminal.h"
 #include "tools/print_json.h"
 
 const struct option process_load_options[] = {

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/base/terminal.h"
+#include "protocol/text/terminal.h"
 #include "tools/client/when.h"
 #include "tools/control.h"
 #include "tools/print_json.h"

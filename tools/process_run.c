@@ -12,7 +12,7 @@
 
 #include "protocol/base/bytes.h"
 #include "protocol/base/mem.h"
-#include "protocol/base/terminal.h"
+#include "protocol/text/terminal.h"
 #include "tools/client/interrupt.h"
 #include "tools/client_program.h"
 #include "tools/control.h"

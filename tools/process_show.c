@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "protocol/base/terminal.h"
+#include "protocol/text/terminal.h"
 
 static void print_scalar(const json_t *value)
 {

@@ -22,7 +22,7 @@
 #include "processors/driver/driver.h"
 #include "processors/plugin/plugin.h"
 #include "protocol/base/mem.h"
-#include "protocol/base/terminal.h"
+#include "protocol/text/terminal.h"
 #include "storage/platform/clock.h"
 #include "tools/client/input.h"
 #include "tools/client/line.h"

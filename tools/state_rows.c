@@ -7,7 +7,7 @@
 
 #include "broker/state_json.h"
 #include "protocol/base/mem.h"
-#include "protocol/base/terminal.h"
+#include "protocol/text/terminal.h"
 #include "tools/table.h"
 
 void state_rows_add(struct state_rows *rows, json_t *row)

@@ -19,7 +19,7 @@
 #include <unistd.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/base/terminal.h"
+#include "protocol/text/terminal.h"
 #include "storage/check.h"
 #include "storage/platform/disk_parents.h"
 #include "storage/restore.h"

@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/base/terminal.h"
+#include "protocol/text/terminal.h"
 #include "tools/character.h"
 
 enum {

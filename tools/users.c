@@ -19,9 +19,9 @@
 #include <unistd.h>
 
 #include "broker/authentication/scram.h"
-#include "protocol/base/base64.h"
 #include "protocol/base/mem.h"
-#include "protocol/base/terminal.h"
+#include "protocol/text/base64.h"
+#include "protocol/text/terminal.h"
 #include "tools/control.h"
 #include "tools/print_json.h"
 #include "tools/process_request.h"

@@ -8,8 +8,8 @@
 #include <openssl/param_build.h>
 
 #include "processors/sql/formats/json_read.h"
-#include "protocol/base/base64.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/base64.h"
 
 enum {
     RSA_BITS_MIN = 2048,

@@ -3,8 +3,8 @@
 
 #include <errno.h>
 
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/c_locale.h"
 #include "storage/platform/http_client.h"
 #include "storage/platform/read_file.h"
 

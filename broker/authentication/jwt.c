@@ -15,9 +15,9 @@
 #include <openssl/rsa.h>
 
 #include "processors/sql/formats/json_read.h"
-#include "protocol/base/base64.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/base64.h"
+#include "protocol/text/c_locale.h"
 
 enum {
     HEADER_MAX = 32 * 1024, /* characters in base64; it may have a chain of certificates */

@@ -3,7 +3,7 @@
 
 #include <errno.h>
 
-#include "protocol/base/c_locale.h"
+#include "protocol/text/c_locale.h"
 
 enum { SEPARATOR = 1 };
 

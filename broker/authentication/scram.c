@@ -6,8 +6,8 @@
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 
-#include "protocol/base/base64.h"
-#include "protocol/base/c_locale.h"
+#include "protocol/text/base64.h"
+#include "protocol/text/c_locale.h"
 
 /* ---- keys ---- */
 

@@ -4,8 +4,8 @@
 #include <openssl/crypto.h>
 #include <openssl/rand.h>
 
-#include "protocol/base/base64.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/base64.h"
 #include "storage/platform/platform.h"
 
 enum { SALT_SIZE = 16 };

@@ -20,8 +20,8 @@
 #include "broker/request/client_log.h"
 #include "broker/request/connection.h"
 #include "broker/request/request.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/messages.h"
+#include "protocol/text/c_locale.h"
 
 enum { LINE_MAX_BYTES = 600 }; /* a line that is longer gets no more changes */
 

@@ -2,7 +2,7 @@
 #include "broker/authorization/rule_names.h"
 
 #include "broker/request/client_log.h"
-#include "protocol/base/c_locale.h"
+#include "protocol/text/c_locale.h"
 
 struct name {
     int32_t value;

@@ -18,9 +18,9 @@
 #include <unistd.h>
 
 #include "broker/config/config_table.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
-#include "protocol/base/url_passwords.h"
+#include "protocol/text/c_locale.h"
+#include "protocol/text/url_passwords.h"
 #include "storage/platform/platform.h"
 
 static const int64_t MS_PER_MINUTE = 60000, MS_PER_HOUR = 3600000;

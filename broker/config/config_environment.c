@@ -10,8 +10,8 @@
 #include <string.h>
 
 #include "broker/config/config_table.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/c_locale.h"
 
 static const char cluster_id[] = "CLUSTER_ID", kraft_cluster_id[] = "KAFKA_KRAFT_CLUSTER_ID";
 static const char prefix_plain[] = "KAFKA_", prefix_bitnami[] = "KAFKA_CFG_";

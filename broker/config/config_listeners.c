@@ -14,8 +14,8 @@
 #include <stdio.h>
 
 #include "broker/config/config_table.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/c_locale.h"
 
 /* Values of controller.listener.names and listener.security.protocol.map. */
 struct names {

@@ -9,8 +9,8 @@
 
 #include "broker/config/config_table.h"
 #include "broker/config/jaas.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/c_locale.h"
 
 static struct login_value oauth_value(
     struct broker_config *config, const struct listener_config *listener, const char *key)

@@ -4,7 +4,7 @@
 #include "broker/config/config_table.h"
 #include "broker/config/properties.h"
 #include "protocol/base/mem.h"
-#include "protocol/base/url_passwords.h"
+#include "protocol/text/url_passwords.h"
 
 static const char *config_effect_text(const struct config_key *key)
 {

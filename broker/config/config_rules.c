@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "broker/config/config_table.h"
-#include "protocol/base/c_locale.h"
+#include "protocol/text/c_locale.h"
 
 enum relation { AT_LEAST, AT_MOST, ABOVE, BELOW };
 

@@ -16,8 +16,8 @@
 
 #include "broker/config/config_table.h"
 #include "broker/config/jaas.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/c_locale.h"
 
 enum { KEY_SIZE = 128 };
 

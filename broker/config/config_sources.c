@@ -8,7 +8,7 @@
 #include "broker/config/config_table.h"
 #include "broker/config/properties.h"
 #include "protocol/base/mem.h"
-#include "protocol/base/nearest.h"
+#include "protocol/text/nearest.h"
 
 /* ---- unknown keys --------------------------------------------------------------------------
  *

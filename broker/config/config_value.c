@@ -11,8 +11,8 @@
 #include <stdlib.h>
 
 #include "broker/config/config_table.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/c_locale.h"
 
 struct unit_name {
     const char *suffix;

@@ -3,8 +3,8 @@
 
 #include <errno.h>
 
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/c_locale.h"
 
 struct reader {
     struct bytes text;

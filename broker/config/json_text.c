@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "processors/sql/formats/json.h"
-#include "protocol/base/c_locale.h"
+#include "protocol/text/c_locale.h"
 
 #define NUL_ESCAPE "\\u0000"
 

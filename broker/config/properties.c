@@ -3,7 +3,7 @@
 
 #include <errno.h>
 
-#include "protocol/base/encoding.h"
+#include "protocol/text/encoding.h"
 
 /* Returns whether the text is UTF-16 without a byte-order mark. A properties file begins with an
  * ASCII character, so in UTF-16 exactly one of its first two bytes is 0. */

@@ -20,11 +20,11 @@
 #include "broker/request/internal_rows.h"
 #include "broker/request/request.h"
 #include "broker/request/response.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "protocol/codec.h"
 #include "protocol/error.h"
 #include "protocol/messages.h"
+#include "protocol/text/c_locale.h"
 
 static int64_t request_now(const struct request *request)
 {

@@ -8,7 +8,7 @@
 #include "broker/request/broker.h"
 #include "broker/request/commit.h"
 #include "broker/request/committed_offset.h"
-#include "protocol/base/c_locale.h"
+#include "protocol/text/c_locale.h"
 #include "storage/storage.h"
 
 enum { LOG_LINES_MAX = 100 }; /* further offsets are lowered without a log line of their own */

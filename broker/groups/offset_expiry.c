@@ -36,9 +36,9 @@
 #include "broker/request/internal_rows.h"
 #include "broker/request/mutation.h"
 #include "broker/transactions/transaction_coordinator.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/numbers.h"
+#include "protocol/text/c_locale.h"
 
 /* A committed offset that is too old, or whose topic was deleted. `stays` is set if the offset is
  * still in use and must be kept. */

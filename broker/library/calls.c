@@ -7,8 +7,8 @@
 #include <unistd.h>
 
 #include "broker/library/library.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/base/process.h"
+#include "protocol/text/c_locale.h"
 
 enum { NS_PER_S = 1000000000 };
 

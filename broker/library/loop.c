@@ -8,8 +8,8 @@
 #include "broker/library/library.h"
 #include "broker/network/watch.h"
 #include "broker/server_files.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/c_locale.h"
 #include "storage/platform/disk_memory.h"
 
 /* ---- the loop's thread ----------------------------------------------------------------------- */

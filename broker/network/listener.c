@@ -20,10 +20,10 @@
 #include "broker/network/socket_tls.h"
 #include "broker/network/watch.h"
 #include "broker/quotas/quotas.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/process.h"
 #include "protocol/base/scope.h"
+#include "protocol/text/c_locale.h"
 
 enum {
     ACCEPT_BUDGET = 64, /* connections accepted per event */

@@ -5,8 +5,8 @@
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/c_locale.h"
 #include "storage/platform/read_file.h"
 
 enum { DER_SEQUENCE = 0x30, DER_LONG = 0x80 };

@@ -10,8 +10,8 @@
 #include <openssl/pem.h>
 
 #include "broker/security/keystore.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/c_locale.h"
 
 enum { PEM_LINE = 64 };
 

@@ -5,8 +5,8 @@
 #include <errno.h>
 #include <pcre2.h>
 
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/c_locale.h"
 
 enum {
     RULES_MAX = 100,

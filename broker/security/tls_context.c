@@ -8,9 +8,9 @@
 #include "broker/config/config_table.h"
 #include "broker/security/keystore.h"
 #include "broker/security/principal_rules.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/scope.h"
+#include "protocol/text/c_locale.h"
 
 struct tls_context {
     SSL_CTX *ssl;

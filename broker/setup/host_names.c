@@ -6,8 +6,8 @@
 #include <limits.h>
 #include <unistd.h>
 
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/c_locale.h"
 
 bool host_is_address(const char *text)
 {

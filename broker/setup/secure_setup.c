@@ -13,9 +13,9 @@
 #include "broker/network/listener_tls.h"
 #include "broker/setup/certificates.h"
 #include "broker/setup/setup_files.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
-#include "protocol/base/terminal.h"
+#include "protocol/text/c_locale.h"
+#include "protocol/text/terminal.h"
 #include "storage/platform/clock.h"
 
 enum {

@@ -8,7 +8,7 @@
 #include "broker/config/dynamic_config.h"
 #include "broker/records/partition.h"
 #include "broker/request/broker.h"
-#include "protocol/base/c_locale.h"
+#include "protocol/text/c_locale.h"
 
 static struct bytes group_config_text(struct broker *broker, struct bytes group, const char *name)
 {

@@ -2,8 +2,8 @@
 #include "broker/sql/catalog.h"
 
 #include "broker/config/json_text.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/c_locale.h"
 
 static struct out key_of(struct bytes name)
 {

@@ -7,8 +7,8 @@
 #include "broker/sql/lists.h"
 #include "processors/sql/adhoc/page.h"
 #include "processors/sql/formats/json.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/c_locale.h"
 
 static void free_cursor(struct cursor *cursor)
 {

@@ -7,7 +7,7 @@
 #include "processors/sql/formats/json.h"
 #include "processors/sql/language/parse.h"
 #include "protocol/base/mem.h"
-#include "protocol/base/url_passwords.h"
+#include "protocol/text/url_passwords.h"
 
 /* Respond with rows and a message for people. */
 static void respond(

@@ -10,8 +10,8 @@
 #include "processors/sql/language/names.h"
 #include "processors/sql/live/declare.h"
 #include "processors/sql/live/module.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/c_locale.h"
 
 /* ---- start ----------------------------------------------------------------------------------- */
 

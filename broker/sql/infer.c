@@ -10,8 +10,8 @@
 #include "broker/sql/operation.h"
 #include "processors/sql/adhoc/registered.h"
 #include "processors/sql/rows/written.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/c_locale.h"
 
 struct inferring {
     struct operation *operation;

@@ -7,7 +7,7 @@
 #include "processors/sql/formats/json.h"
 #include "processors/sql/language/words.h"
 #include "protocol/base/mem.h"
-#include "protocol/base/url_passwords.h"
+#include "protocol/text/url_passwords.h"
 
 /* Append a member with a text; NULL is written as null. */
 static void put_text(struct out *out, const char *name, const char *text)

@@ -12,7 +12,7 @@
 #include "processors/sql/language/words.h"
 #include "processors/sql/live/module.h"
 #include "protocol/base/mem.h"
-#include "protocol/base/url_passwords.h"
+#include "protocol/text/url_passwords.h"
 #include "storage/error_text.h"
 
 struct operation *operation_create(struct sql_service *service, struct sql_call *call)

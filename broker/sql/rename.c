@@ -10,8 +10,8 @@
 #include "broker/sql/declaration.h"
 #include "broker/sql/operation.h"
 #include "processors/listing.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/c_locale.h"
 
 enum { CHECK_MS = 100 };
 

@@ -29,9 +29,9 @@
 #include "broker/request/response.h"
 #include "broker/request/topic_name.h"
 #include "broker/topics/config_view.h"
-#include "protocol/base/url_passwords.h"
 #include "protocol/error.h"
 #include "protocol/messages.h"
+#include "protocol/text/url_passwords.h"
 
 enum { KEYS_MAX = 64 }; /* most keys of a topic or a group */
 

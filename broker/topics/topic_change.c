@@ -10,9 +10,9 @@
 #include "broker/request/topic_name.h"
 #include "broker/shares/share_coordinator.h"
 #include "broker/topics/create_topics.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "protocol/error.h"
+#include "protocol/text/c_locale.h"
 
 struct change_writes {
     struct write_batch writes;

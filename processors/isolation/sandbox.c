@@ -22,7 +22,7 @@
 
 #include "processors/isolation/landlock.h"
 #include "processors/isolation/spawn.h"
-#include "protocol/base/c_locale.h"
+#include "protocol/text/c_locale.h"
 
 #if defined(__has_feature)
 #define SANDBOX_FEATURE(name) __has_feature(name)

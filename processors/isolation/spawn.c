@@ -16,10 +16,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/process.h"
 #include "protocol/base/scope.h"
+#include "protocol/text/c_locale.h"
 
 enum { SEND_BUFFER = 1 << 20 };
 

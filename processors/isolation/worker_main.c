@@ -25,8 +25,8 @@
 #include "processors/plugin/internal_topics.h"
 #include "processors/plugin/module.h"
 #include "processors/plugin/plugin.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/c_locale.h"
 
 enum {
     EXIT_WRONG_USE = 2,

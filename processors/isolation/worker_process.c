@@ -28,9 +28,9 @@
 #include "processors/isolation/spawn.h"
 #include "processors/plugin/module.h"
 #include "processors/task/step.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/scope.h"
+#include "protocol/text/c_locale.h"
 
 enum {
     TEXT_SIZE = 300,

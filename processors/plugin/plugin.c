@@ -41,10 +41,10 @@
 
 #include "processors/plugin/module.h"
 #include "processors/sql/live/module.h"
-#include "protocol/base/c_locale.h"
-#include "protocol/base/encoding.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/process.h"
+#include "protocol/text/c_locale.h"
+#include "protocol/text/encoding.h"
 
 #if defined(__x86_64__)
 enum { MACHINE = EM_X86_64 };

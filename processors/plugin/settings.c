@@ -14,8 +14,8 @@
 
 #include "processors/plugin/module.h"
 #include "protocol/base/mem.h"
-#include "protocol/base/nearest.h"
-#include "protocol/base/url_passwords.h"
+#include "protocol/text/nearest.h"
+#include "protocol/text/url_passwords.h"
 
 #define DAYS_400_MS (INT64_C(400) * 24 * 3600 * 1000)
 

@@ -34,9 +34,9 @@
 
 #include "processors/task/kv_table.h"
 #include "processors/task/step.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
-#include "protocol/base/url_passwords.h"
+#include "protocol/text/c_locale.h"
+#include "protocol/text/url_passwords.h"
 
 /* ---- create and destroy ---------------------------------------------------------------------- */
 

@@ -4,7 +4,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "protocol/base/url_passwords.h"
+#include "protocol/text/url_passwords.h"
 
 void platform_log(struct platform *platform, enum log_level level, const char *format, ...)
 {

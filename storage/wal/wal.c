@@ -44,9 +44,9 @@
 #include <string.h>
 #include <sys/mman.h>
 
-#include "protocol/base/c_locale.h"
 #include "protocol/base/crc32c.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/c_locale.h"
 #include "storage/platform/disk_rewrite.h"
 #include "storage/wal/durability_rules.h"
 #include "storage/wal/wal_boot.h"

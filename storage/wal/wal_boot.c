@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "protocol/base/bytes.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/base/crc32c.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/c_locale.h"
 
 enum { BOOT_MAGIC = 0x544f4f42, BOOT_SIZE = 20, BOOT_CRC = 16 };
 

@@ -65,9 +65,9 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "protocol/base/c_locale.h"
 #include "protocol/base/crc32c.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/c_locale.h"
 #include "storage/wal/durability_rules.h"
 
 enum {

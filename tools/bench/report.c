@@ -5,8 +5,8 @@
 #include <unistd.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/base/terminal.h"
 #include "protocol/error.h"
+#include "protocol/text/terminal.h"
 #include "tools/bench/bench.h"
 #include "tools/print_json.h"
 #include "tools/table.h"

@@ -9,9 +9,9 @@
 #include <strings.h>
 
 #include "broker/authentication/scram.h"
-#include "protocol/base/base64.h"
 #include "protocol/base/mem.h"
 #include "protocol/error.h"
+#include "protocol/text/base64.h"
 #include "tools/bench/properties.h"
 
 enum { REASON_SIZE = 300, NONCE_BYTES = 18, ITERATIONS_MAX = 1000 * 1000 };

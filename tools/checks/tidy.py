@@ -71,7 +71,7 @@ BANNED = [
 LOCALE_CALLS = [
     ("isalnum isalpha isblank iscntrl isdigit isgraph islower isprint ispunct isspace isupper isxdigit tolower toupper "
      "strcasecmp strncasecmp strcasestr strtod strtof strtold strfromd strfromf gcvt strerror strerror_r strsignal "
-     "perror", "use protocol/base/c_locale.h"),
+     "perror", "use protocol/text/c_locale.h"),
     ("json_loads json_loadb json_loadf json_loadfd json_load_file json_load_callback json_dumps json_dumpb json_dumpf "
      "json_dumpfd json_dump_file json_dump_callback", "use broker/config/json_text.h"),
     ("scanf sscanf fscanf vscanf vsscanf vfscanf strftime strptime strcoll strxfrm alphasort fnmatch glob localeconv "
@@ -91,7 +91,7 @@ EXEMPT = {
     ("calls", "protocol/base/process.c"): "opens placeholders for closed standard descriptors",
     ("calls", "protocol/base/scope.c"): "check_failed ends the process, or leaves the work of a broker in a program",
     ("globals", "protocol/base/scope.c"): "the scope of a thread: check_failed has no argument for it",
-    ("globals", "protocol/base/terminal.c"): "the first error of stdout, which belongs to the process",
+    ("globals", "protocol/text/terminal.c"): "the first error of stdout, which belongs to the process",
     ("calls", "processors/task/host.c"): "a failed host call must not jump over the frames of a callback",
     ("calls", "storage/platform/clock.c"): "the system clock",
     ("calls", "storage/platform/disk_posix.c"): "system calls for files",
@@ -111,7 +111,7 @@ EXEMPT = {
     ("output", "tools/table.c"): "filters each character, as it measures its width",
     ("output", "tools/users.c"): "asks for a password on /dev/tty",
     ("calls", "processors/isolation/shared.c"): "gives shared memory its size",
-    ("locale", "protocol/base/c_locale.c"): "calls them in the locale C",
+    ("locale", "protocol/text/c_locale.c"): "calls them in the locale C",
     ("locale", "broker/config/json_text.c"): "jansson gets no reals",
 }
 
@@ -236,7 +236,7 @@ def locale_conversions(file: File) -> Iterator[tuple[int, str]]:
         text = string.group(0).replace("%%", "")
         found = text.startswith('"') and "%Y" not in text and LOCALE_CONVERSION.search(text)  # %Y: a format of dates
         if found and not file.text[:string.start()].rstrip().endswith("c_format_double("):
-            yield file.text.count("\n", 0, string.start()) + 1, f"{found.group(0)}: use protocol/base/c_locale.h"
+            yield file.text.count("\n", 0, string.start()) + 1, f"{found.group(0)}: use protocol/text/c_locale.h"
 
 
 def rule_locale(root: pathlib.Path, files: list[File]) -> Iterator[tuple[str, int, str]]:
@@ -248,13 +248,13 @@ def rule_locale(root: pathlib.Path, files: list[File]) -> Iterator[tuple[str, in
 
 
 def rule_output(root, files):
-    """output passes the filter of protocol/base/terminal.h"""
+    """output passes the filter of protocol/text/terminal.h"""
     pattern = re.compile(r"(?<![\w.>])(v?[fd]?printf|f?puts|f?putc|putchar|fwrite|perror|json_dumpfd?)\s*\(")
     for file in files:
         if file.folder in ("broker", "tools") and not file.is_plugin and "/examples/" not in file.path:
             for number, line in enumerate(file.code, 1):
                 for match in pattern.finditer(line):
-                    yield file.path, number, f"{match.group(1)}(): use protocol/base/terminal.h"
+                    yield file.path, number, f"{match.group(1)}(): use protocol/text/terminal.h"
 
 
 def rule_functions(root, files):

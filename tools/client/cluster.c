@@ -12,7 +12,7 @@
 #include <string.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/base/terminal.h"
+#include "protocol/text/terminal.h"
 #include "tools/client/cluster_version.h"
 #include "tools/client/session.h"
 #include "tools/control.h"

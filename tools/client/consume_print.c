@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/base/terminal.h"
+#include "protocol/text/terminal.h"
 #include "tools/client/consume.h"
 
 enum { OUTPUT_SIZE = 64 * 1024 }; /* the output is printed when it has this many bytes */

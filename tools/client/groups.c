@@ -13,7 +13,7 @@
 #include <string.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/base/terminal.h"
+#include "protocol/text/terminal.h"
 #include "tools/client/group_info.h"
 #include "tools/client/metadata.h"
 #include "tools/client/session.h"

@@ -2,7 +2,7 @@
 #include <stdio.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/base/terminal.h"
+#include "protocol/text/terminal.h"
 #include "tools/client/groups.h"
 #include "tools/client/session.h"
 

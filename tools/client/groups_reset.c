@@ -7,7 +7,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "protocol/base/terminal.h"
+#include "protocol/text/terminal.h"
 #include "tools/client/group_info.h"
 #include "tools/client/groups.h"
 #include "tools/client/targets.h"

@@ -10,7 +10,7 @@
 #include <stdbool.h>
 
 #include "protocol/base/bytes.h"
-#include "protocol/base/encoding.h"
+#include "protocol/text/encoding.h"
 
 struct input {
     int fd;                 /* borrowed: the caller closes it */

@@ -6,7 +6,7 @@
  */
 #include <string.h>
 
-#include "protocol/base/terminal.h"
+#include "protocol/text/terminal.h"
 #include "tools/client/cluster.h"
 #include "tools/client/consume.h"
 #include "tools/client/groups.h"

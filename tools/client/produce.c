@@ -24,7 +24,7 @@
 #include <unistd.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/base/terminal.h"
+#include "protocol/text/terminal.h"
 #include "tools/client/input.h"
 #include "tools/client/interrupt.h"
 #include "tools/client/line.h"

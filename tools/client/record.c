@@ -12,8 +12,8 @@
 #include <jansson.h>
 #include <stdarg.h>
 
-#include "protocol/base/base64.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/base64.h"
 #include "tools/client/json_text.h"
 #include "tools/client/text.h"
 #include "tools/client/when.h"

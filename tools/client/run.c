@@ -10,7 +10,7 @@
 #include "processors/plugin/module.h"
 #include "processors/plugin/plugin.h"
 #include "protocol/base/mem.h"
-#include "protocol/base/terminal.h"
+#include "protocol/text/terminal.h"
 #include "tools/cluster/service.h"
 
 enum { ERROR_TEXT_SIZE = 1024, ID_SIZE = 64 };

@@ -8,9 +8,9 @@
 #include <unistd.h>
 
 #include "processors/sql/language/token.h"
-#include "protocol/base/encoding.h"
 #include "protocol/base/mem.h"
-#include "protocol/base/terminal.h"
+#include "protocol/text/encoding.h"
+#include "protocol/text/terminal.h"
 
 enum { SCRIPT_SIZE_MAX = 64 << 20, READ_SIZE = 64 << 10 };
 

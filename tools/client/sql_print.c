@@ -3,7 +3,7 @@
 
 #include "processors/sql/formats/json.h"
 #include "protocol/base/mem.h"
-#include "protocol/base/terminal.h"
+#include "protocol/text/terminal.h"
 #include "tools/client/sql.h"
 #include "tools/table.h"
 

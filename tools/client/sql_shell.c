@@ -14,7 +14,7 @@
 #include "processors/sql/language/eval.h"
 #include "processors/sql/language/token.h"
 #include "protocol/base/mem.h"
-#include "protocol/base/terminal.h"
+#include "protocol/text/terminal.h"
 #include "tools/client/sql.h"
 
 enum { HISTORY_LINES = 1000 };

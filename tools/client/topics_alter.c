@@ -10,7 +10,7 @@
 #include <time.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/base/terminal.h"
+#include "protocol/text/terminal.h"
 #include "tools/client/topic_configs.h"
 #include "tools/client/topics.h"
 

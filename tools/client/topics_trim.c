@@ -2,7 +2,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "protocol/base/terminal.h"
+#include "protocol/text/terminal.h"
 #include "tools/client/targets.h"
 #include "tools/client/topics.h"
 #include "tools/table.h"

@@ -2,7 +2,7 @@
 #include "tools/client/workbook.h"
 
 #include "protocol/base/mem.h"
-#include "protocol/base/terminal.h"
+#include "protocol/text/terminal.h"
 #include "tools/client/zip_writer.h"
 
 enum {

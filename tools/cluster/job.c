@@ -13,7 +13,7 @@
 #include "processors/plugin/targets.h"
 #include "processors/saved_task.h"
 #include "protocol/base/mem.h"
-#include "protocol/base/terminal.h"
+#include "protocol/text/terminal.h"
 
 int64_t job_now_ns(void)
 {

@@ -15,8 +15,8 @@
 #include <unistd.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/base/terminal.h"
 #include "protocol/base/thread.h"
+#include "protocol/text/terminal.h"
 #include "tools/client/interrupt.h"
 #include "tools/console/api.h"
 #include "tools/control.h"

@@ -3,8 +3,8 @@
 
 #include <errno.h>
 
-#include "protocol/base/base64.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/base64.h"
 
 /* Decode base64. Returns false if it is malformed. */
 static bool read_base64(struct post_body *body, const json_t *json, struct bytes *ret)

@@ -3,7 +3,7 @@
 
 #include <inttypes.h>
 
-#include "protocol/base/base64.h"
+#include "protocol/text/base64.h"
 #include "tools/client/text.h"
 
 enum { UTF8_MAX = 4 };

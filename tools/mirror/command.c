@@ -6,7 +6,7 @@
 #include <stdio.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/base/terminal.h"
+#include "protocol/text/terminal.h"
 #include "tools/mirror/mirror.h"
 
 enum {

@@ -4,8 +4,8 @@
  */
 #include <errno.h>
 
-#include "protocol/base/base64.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/base64.h"
 #include "tools/client/group_info.h"
 #include "tools/client/task_offsets.h"
 #include "tools/control.h"

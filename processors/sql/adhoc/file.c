@@ -10,7 +10,7 @@
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/words.h"
 #include "processors/sql/rows/reader.h"
-#include "protocol/base/c_locale.h"
+#include "protocol/text/c_locale.h"
 
 /* What is known of a file while it is read for the first time. */
 struct survey {

@@ -9,8 +9,8 @@
 #include "processors/sql/formats/registry.h"
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/words.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/c_locale.h"
 
 /* Return a relation whose only declared column is the value of the records. */
 static const struct sql_relation *declare_values(struct arena *arena, struct bytes topic)

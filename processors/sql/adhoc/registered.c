@@ -8,8 +8,8 @@
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/words.h"
 #include "processors/sql/rows/written.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/c_locale.h"
 
 /* Return the relation that a statement declares, without its columns. */
 static struct sql_relation relation_of(

@@ -7,8 +7,8 @@
 
 #include "processors/sql/adhoc/file.h"
 #include "processors/sql/formats/json.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/c_locale.h"
 
 enum {
     UNPACKED_MAX = 256 << 20,

@@ -4,8 +4,8 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/c_locale.h"
 
 enum { PROGRESS_STEPS = 10000 }; /* of SQLite's machine, between two looks at run->cancelled */
 

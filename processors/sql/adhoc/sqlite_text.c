@@ -4,7 +4,7 @@
 
 #include "processors/sql/adhoc/sqlite.h"
 #include "processors/sql/language/parse.h"
-#include "protocol/base/c_locale.h"
+#include "protocol/text/c_locale.h"
 
 enum {
     OWN_LEVELS_MAX = 20

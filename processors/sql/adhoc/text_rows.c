@@ -7,7 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "protocol/base/c_locale.h"
+#include "protocol/text/c_locale.h"
 
 int text_rows_open(struct text_rows *rows, const char *path)
 {

@@ -8,7 +8,7 @@
 #ifndef SQL_TEXT_ROWS_H
 #define SQL_TEXT_ROWS_H
 
-#include "protocol/base/encoding.h"
+#include "protocol/text/encoding.h"
 
 enum {
     TEXT_BLOCK = 256 << 10,  /* how much is read at once */

@@ -12,8 +12,8 @@
 #include "processors/sql/formats/iso_time.h"
 #include "processors/sql/formats/record_error.h"
 #include "processors/sql/formats/uuid_text.h"
-#include "protocol/base/base64.h"
 #include "protocol/base/varint.h"
+#include "protocol/text/base64.h"
 
 enum { DEFAULT_LEN_MAX = 1 << 20 };
 

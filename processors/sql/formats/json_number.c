@@ -4,8 +4,8 @@
 #include <stdlib.h>
 
 #include "processors/sql/formats/json_read.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/c_locale.h"
 
 enum {
     EXPONENT_MAX = 1000 * 1000 * 1000, /* larger ones are cut to it */

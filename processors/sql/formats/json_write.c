@@ -6,7 +6,7 @@
 #include "processors/sql/formats/iso_time.h"
 #include "processors/sql/formats/json.h"
 #include "processors/sql/formats/shortest.h"
-#include "protocol/base/base64.h"
+#include "protocol/text/base64.h"
 
 bool json_add_bool(struct output *json, bool value)
 {

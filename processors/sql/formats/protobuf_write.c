@@ -9,8 +9,8 @@
 #include "processors/sql/formats/iso_time.h"
 #include "processors/sql/formats/protobuf_schema.h"
 #include "processors/sql/formats/record_error.h"
-#include "protocol/base/base64.h"
 #include "protocol/base/varint.h"
+#include "protocol/text/base64.h"
 
 struct protobuf_writer {
     struct output data;

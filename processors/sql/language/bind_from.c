@@ -5,7 +5,7 @@
 #include "processors/sql/language/bind.h"
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/words.h"
-#include "protocol/base/nearest.h"
+#include "protocol/text/nearest.h"
 
 static void add_column(
     struct sql_binder *binder, struct sql_from *from, struct bytes name, struct sql_type type)

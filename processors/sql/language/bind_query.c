@@ -7,7 +7,7 @@
 
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/words.h"
-#include "protocol/base/c_locale.h"
+#include "protocol/text/c_locale.h"
 
 void bind_fail(struct sql_binder *binder, struct sql_place place, const char *format, ...)
 {

@@ -4,8 +4,8 @@
 #include "processors/sql/language/bind.h"
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/words.h"
-#include "protocol/base/c_locale.h"
-#include "protocol/base/nearest.h"
+#include "protocol/text/c_locale.h"
+#include "protocol/text/nearest.h"
 
 /* ---- conversions ----------------------------------------------------------------------------- */
 

@@ -8,8 +8,8 @@
 #include "processors/sql/language/eval.h"
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/words.h"
-#include "protocol/base/base64.h"
-#include "protocol/base/c_locale.h"
+#include "protocol/text/base64.h"
+#include "protocol/text/c_locale.h"
 
 static int64_t power_of_ten(int exponent)
 {

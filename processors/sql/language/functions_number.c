@@ -3,7 +3,7 @@
 #include <xxhash.h>
 
 #include "processors/sql/language/eval.h"
-#include "protocol/base/c_locale.h"
+#include "protocol/text/c_locale.h"
 
 static struct sql_value absolute_int(const struct sql_expr *expr, struct sql_frame *frame)
 {

@@ -4,7 +4,7 @@
 #include "processors/sql/formats/iso_time.h"
 #include "processors/sql/language/eval.h"
 #include "processors/sql/language/words.h"
-#include "protocol/base/c_locale.h"
+#include "protocol/text/c_locale.h"
 
 enum unit {
     UNIT_YEAR,

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 #include "processors/sql/language/words.h"
-#include "protocol/base/c_locale.h"
+#include "protocol/text/c_locale.h"
 
 void *sql_new(struct arena *arena, size_t size)
 {

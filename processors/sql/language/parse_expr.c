@@ -4,7 +4,7 @@
 
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/words.h"
-#include "protocol/base/c_locale.h"
+#include "protocol/text/c_locale.h"
 
 static struct sql_expr *new_expr(struct sql_parser *parser, enum sql_expr_kind kind, uint32_t at)
 {

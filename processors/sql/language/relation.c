@@ -6,7 +6,7 @@
 #include "processors/sql/language/bind.h"
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/words.h"
-#include "protocol/base/nearest.h"
+#include "protocol/text/nearest.h"
 
 /* ---- properties ------------------------------------------------------------------------------ */
 

@@ -5,9 +5,9 @@
 #include <stdio.h>
 
 #include "processors/sql/language/words.h"
-#include "protocol/base/c_locale.h"
 #include "protocol/base/mem.h"
-#include "protocol/base/url_passwords.h"
+#include "protocol/text/c_locale.h"
+#include "protocol/text/url_passwords.h"
 
 void sql_fail(struct sql_error *error, uint32_t at, uint32_t end, const char *format, ...)
 {

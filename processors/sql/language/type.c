@@ -4,7 +4,7 @@
 #include <math.h>
 
 #include "processors/sql/language/words.h"
-#include "protocol/base/c_locale.h"
+#include "protocol/text/c_locale.h"
 
 bool sql_type_equal(struct sql_type a, struct sql_type b)
 {

@@ -5,7 +5,7 @@
 #include <stdbool.h>
 
 #include "protocol/base/bytes.h"
-#include "protocol/base/c_locale.h"
+#include "protocol/text/c_locale.h"
 
 static inline bool word_equal(struct bytes word, const char *text)
 {

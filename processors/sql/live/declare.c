@@ -6,7 +6,7 @@
 #include "processors/sql/language/eval.h"
 #include "processors/sql/language/names.h"
 #include "processors/sql/language/words.h"
-#include "protocol/base/nearest.h"
+#include "protocol/text/nearest.h"
 
 struct declaring {
     const struct sql_catalog *catalog;

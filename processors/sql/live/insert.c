@@ -8,7 +8,7 @@
 #include "processors/sql/language/words.h"
 #include "processors/sql/rows/encode.h"
 #include "processors/sql/rows/writer.h"
-#include "protocol/base/c_locale.h"
+#include "protocol/text/c_locale.h"
 
 struct inserting {
     const struct sql_relation *relation;

@@ -4,10 +4,10 @@
 
 #include "broker/authentication/delegation_tokens.h"
 #include "broker/request/connection_state.h"
-#include "protocol/base/base64.h"
 #include "protocol/base/mem.h"
 #include "protocol/error.h"
 #include "protocol/messages.h"
+#include "protocol/text/base64.h"
 #include "storage/storage.h"
 #include "tests/test.h"
 #include "tests/unit/broker/client_test.h"

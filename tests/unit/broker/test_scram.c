@@ -9,8 +9,8 @@
 
 #include <errno.h>
 
-#include "protocol/base/base64.h"
 #include "protocol/base/random.h"
+#include "protocol/text/base64.h"
 #include "tests/test.h"
 
 #define CLIENT_NONCE "rOprNGfwEbeRWgbNEkqO"

@@ -7,8 +7,8 @@
 #include <openssl/hmac.h>
 #include <openssl/rsa.h>
 
-#include "protocol/base/base64.h"
 #include "protocol/base/mem.h"
+#include "protocol/text/base64.h"
 
 enum { SIGNATURE_MAX = 600 };
 

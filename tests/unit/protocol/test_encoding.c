@@ -1,5 +1,5 @@
 /* Decoding text files with a byte-order mark, as a whole and in pieces. */
-#include "protocol/base/encoding.h"
+#include "protocol/text/encoding.h"
 
 #include <errno.h>
 

@@ -1,5 +1,5 @@
 /* Finding the known name that is most similar to a misspelt one. */
-#include "protocol/base/nearest.h"
+#include "protocol/text/nearest.h"
 
 #include <stdint.h>
 

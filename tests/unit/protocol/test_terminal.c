@@ -1,5 +1,5 @@
 /* The filter of texts for a terminal. */
-#include "protocol/base/terminal.h"
+#include "protocol/text/terminal.h"
 
 #include "protocol/base/mem.h"
 #include "tests/test.h"

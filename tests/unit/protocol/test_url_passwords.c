@@ -1,5 +1,5 @@
 /* Hiding the passwords of URLs. */
-#include "protocol/base/url_passwords.h"
+#include "protocol/text/url_passwords.h"
 
 #include "protocol/base/mem.h"
 #include "tests/test.h"

@@ -1,9 +1,9 @@
 /* test_text.c - base64, JSON strings and escapes. */
 #include "tools/client/text.h"
 
-#include "protocol/base/base64.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/random.h"
+#include "protocol/text/base64.h"
 #include "tests/test.h"
 
 static void expect(struct out *out, const char *text)

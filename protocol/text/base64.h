@@ -1,6 +1,6 @@
 /* base64.h - bytes as text: base64 (RFC 4648). */
-#ifndef BASE_BASE64_H
-#define BASE_BASE64_H
+#ifndef PROTOCOL_TEXT_BASE64_H
+#define PROTOCOL_TEXT_BASE64_H
 
 #include "protocol/base/bytes.h"
 

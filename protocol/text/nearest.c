@@ -5,7 +5,7 @@
  * Of the usual table of distances only three rows are kept: the current row and the two before it.
  * The older one is needed for swaps.
  */
-#include "protocol/base/nearest.h"
+#include "protocol/text/nearest.h"
 
 #include <stdbool.h>
 #include <stdint.h>

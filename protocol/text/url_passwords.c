@@ -1,5 +1,5 @@
 /* url_passwords.c - see url_passwords.h. In doubt it hides too much. */
-#include "protocol/base/url_passwords.h"
+#include "protocol/text/url_passwords.h"
 
 #include "protocol/base/bytes.h"
 

@@ -1,5 +1,5 @@
 /* Functions of the C library in the locale "C". See c_locale.h. */
-#include "protocol/base/c_locale.h"
+#include "protocol/text/c_locale.h"
 
 #include <stdint.h>
 #include <stdlib.h>

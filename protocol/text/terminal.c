@@ -1,12 +1,12 @@
 /* terminal.c - see terminal.h. */
-#include "protocol/base/terminal.h"
+#include "protocol/text/terminal.h"
 
 #include <errno.h>
 #include <stdatomic.h>
 #include <stdio.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/base/url_passwords.h"
+#include "protocol/text/url_passwords.h"
 
 /* From U+061C on: Unicode's Bidi_Control, and the separators U+2028 and U+2029. */
 static bool is_control(uint32_t code)

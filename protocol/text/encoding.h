@@ -8,8 +8,8 @@
  * For a whole file use text_decode. For a stream, call text_mark with its first bytes; if the mark
  * is one of UTF-16, convert the rest with a struct utf16.
  */
-#ifndef BASE_ENCODING_H
-#define BASE_ENCODING_H
+#ifndef PROTOCOL_TEXT_ENCODING_H
+#define PROTOCOL_TEXT_ENCODING_H
 
 #include "protocol/base/bytes.h"
 

@@ -1,5 +1,5 @@
 /* base64.c - see base64.h. */
-#include "protocol/base/base64.h"
+#include "protocol/text/base64.h"
 
 #include <errno.h>
 

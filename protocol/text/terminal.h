@@ -5,8 +5,8 @@
  * send commands to a terminal, nor reorder the line. A program checks for errors of stdout with
  * terminal_flush at its end.
  */
-#ifndef BASE_TERMINAL_H
-#define BASE_TERMINAL_H
+#ifndef PROTOCOL_TEXT_TERMINAL_H
+#define PROTOCOL_TEXT_TERMINAL_H
 
 #include <stdarg.h>
 

@@ -1,6 +1,6 @@
 /* url_passwords.h - removes the passwords of URLs from a text that people get to see. */
-#ifndef BASE_URL_PASSWORDS_H
-#define BASE_URL_PASSWORDS_H
+#ifndef PROTOCOL_TEXT_URL_PASSWORDS_H
+#define PROTOCOL_TEXT_URL_PASSWORDS_H
 
 /* Replace the secrets of each URL in `text` by "***", and return `text`, which never grows. Secrets
  * are the user and the password before an '@', and the values of parameters with names such as

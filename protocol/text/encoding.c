@@ -1,6 +1,6 @@
 /* Text encodings. See encoding.h. Reference: the Unicode Standard, section 3.9 (UTF-16) and 3.10
  * (byte-order marks). */
-#include "protocol/base/encoding.h"
+#include "protocol/text/encoding.h"
 
 #include <errno.h>
 

@@ -1,8 +1,8 @@
 /*
  * nearest.h - finds the known name that a mistyped name probably means.
  */
-#ifndef BASE_NEAREST_H
-#define BASE_NEAREST_H
+#ifndef PROTOCOL_TEXT_NEAREST_H
+#define PROTOCOL_TEXT_NEAREST_H
 
 #include "protocol/base/bytes.h"
 

@@ -7,8 +7,8 @@
  *
  * The threads of the broker keep the program's locale, because they run the program's callbacks.
  */
-#ifndef BASE_C_LOCALE_H
-#define BASE_C_LOCALE_H
+#ifndef PROTOCOL_TEXT_C_LOCALE_H
+#define PROTOCOL_TEXT_C_LOCALE_H
 
 #include <locale.h>
 #include <stdbool.h>
