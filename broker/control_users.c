@@ -6,7 +6,7 @@
 #include "broker/authentication/credentials.h"
 #include "broker/control.h"
 #include "protocol/base/mem.h"
-#include "protocol/error.h"
+#include "protocol/kafka/error.h"
 #include "protocol/text/base64.h"
 #include "storage/error_text.h"
 

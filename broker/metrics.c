@@ -8,9 +8,9 @@
 #include "broker/request/api.h"
 #include "broker/request/broker.h"
 #include "broker/request/request.h"
-#include "protocol/codec.h"
-#include "protocol/error.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/codec.h"
+#include "protocol/kafka/error.h"
+#include "protocol/kafka/messages.h"
 #include "storage/measures.h"
 
 struct bytes metrics_clean_text(struct bytes text, struct out *buffer)

@@ -20,7 +20,7 @@
 #include "broker/security/tls_context.h"
 #include "broker/setup/secure_setup.h"
 #include "protocol/base/mem.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/messages.h"
 #include "protocol/text/c_locale.h"
 #include "protocol/text/terminal.h"
 #include "storage/platform/read_file.h"

@@ -2,7 +2,7 @@
 #include "processors/writers.h"
 
 #include "protocol/base/mem.h"
-#include "protocol/record.h"
+#include "protocol/kafka/record.h"
 
 enum {
     /* The type of the control records. Kafka's own types begin at 0, and clients skip others. */

@@ -13,28 +13,24 @@ protocol_sources = files(
   'base/thread.c',
   'base/tree.c',
   'base/varint.c',
+  'kafka/batch.c',
+  'kafka/codec.c',
+  'kafka/compress.c',
+  'kafka/error.c',
+  'kafka/frame.c',
+  'kafka/header.c',
+  'kafka/record.c',
+  'kafka/uuid.c',
   'text/base64.c',
   'text/c_locale.c',
   'text/encoding.c',
   'text/nearest.c',
   'text/terminal.c',
   'text/url_passwords.c',
-  'batch.c',
-  'codec.c',
-  'compress.c',
-  'error.c',
-  'frame.c',
-  'header.c',
-  'record.c',
-  'uuid.c',
 )
 
-# The schema text becomes structs and tables: "protocol/messages.h", in the build directory.
-generate = files('../tools/generators/generate.py')
-messages = custom_target('messages', input: 'messages.schema', output: ['messages.h', 'messages.c'],
-  command: [python, generate, '@INPUT@', '@OUTPUT0@', '@OUTPUT1@'], depend_files: generate)
-
 subdir('base')
+subdir('kafka')
 codec_deps = [dependency('zlib'), dependency('snappy'), dependency('liblz4'), dependency('libzstd')]
 
 protocol_lib = static_library('protocol', protocol_sources, messages, crc32c_tables,

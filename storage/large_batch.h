@@ -17,7 +17,7 @@
 #define STORAGE_LARGE_BATCH_H
 
 #include "protocol/base/check.h"
-#include "protocol/batch.h"
+#include "protocol/kafka/batch.h"
 #include "storage/platform/work.h"
 #include "storage/storage.h"
 

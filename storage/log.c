@@ -19,7 +19,7 @@
 #include <string.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/record.h"
+#include "protocol/kafka/record.h"
 #include "storage/completion.h"
 #include "storage/rolling.h"
 #include "storage/storage_internal.h"

@@ -23,7 +23,7 @@
 #include "protocol/base/cursor.h"
 #include "protocol/base/heap.h"
 #include "protocol/base/tree.h"
-#include "protocol/batch.h"
+#include "protocol/kafka/batch.h"
 #include "storage/segment/epochs.h"
 #include "storage/segment/segment.h"
 #include "storage/storage.h"

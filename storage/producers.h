@@ -18,7 +18,7 @@
 #include "protocol/base/cursor.h"
 #include "protocol/base/list.h"
 #include "protocol/base/tree.h"
-#include "protocol/batch.h"
+#include "protocol/kafka/batch.h"
 #include "storage/storage.h"
 
 struct clock_steps;

@@ -2,7 +2,7 @@
 #include "storage/rolling.h"
 
 #include "protocol/base/numbers.h"
-#include "protocol/batch.h"
+#include "protocol/kafka/batch.h"
 #include "storage/storage_internal.h"
 
 /* Return a pseudo-random number below `below`. It depends only on the segment, so a replay gets the

@@ -27,7 +27,7 @@
 #include "protocol/base/bytes.h"
 #include "protocol/base/list.h"
 #include "protocol/base/tree.h"
-#include "protocol/uuid.h"
+#include "protocol/kafka/uuid.h"
 #include "storage/platform/platform.h"
 #include "storage/segment/aborted_transaction.h"
 #include "storage/topic_config.h"
@@ -439,8 +439,8 @@ void log_each_producer(const struct log *log,
  * ---- transactions ------------------------------------------------------------------------------
  *
  * A log finds its transactions in its batches: the first transactional batch of a producer starts a
- * transaction, and the producer's next control batch (control_build in protocol/record.h) ends it.
- * The broker's transaction coordinator knows which logs belong to a transaction.
+ * transaction, and the producer's next control batch (control_build in protocol/kafka/record.h)
+ * ends it. The broker's transaction coordinator knows which logs belong to a transaction.
  */
 
 /* Call `each` for the aborted transactions with a first offset below `below` and an abort marker at

@@ -18,7 +18,7 @@
 #include <string.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/record.h"
+#include "protocol/kafka/record.h"
 #include "storage/read.h"
 #include "storage/storage_internal.h"
 

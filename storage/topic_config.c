@@ -15,7 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "protocol/compress.h"
+#include "protocol/kafka/compress.h"
 #include "protocol/text/c_locale.h"
 
 /* ---- parsers and printers of types ----------------------------------------------------------- */

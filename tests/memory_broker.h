@@ -15,7 +15,7 @@
 #include "broker/request/connection.h"
 #include "processors/workers.h"
 #include "protocol/base/arena.h"
-#include "protocol/header.h"
+#include "protocol/kafka/header.h"
 #include "tests/sim/machine/sim.h"
 
 struct memory_broker {

@@ -13,7 +13,7 @@
 
 #include "protocol/base/arena.h"
 #include "protocol/base/random.h"
-#include "protocol/codec.h"
+#include "protocol/kafka/codec.h"
 
 enum fill {
     FILL_DEFAULTS, /* every field has its default */

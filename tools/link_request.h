@@ -6,7 +6,7 @@
 #ifndef TOOLS_LINK_REQUEST_H
 #define TOOLS_LINK_REQUEST_H
 
-#include "protocol/header.h"
+#include "protocol/kafka/header.h"
 
 /* Return the version in which an API is used. */
 int16_t link_request_version(enum api_key key);

@@ -8,7 +8,7 @@
 #include "broker/request/broker.h"
 #include "protocol/base/cursor.h"
 #include "protocol/base/mem.h"
-#include "protocol/error.h"
+#include "protocol/kafka/error.h"
 
 enum {
     VALUE_FORMAT = 1,

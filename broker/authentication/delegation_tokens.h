@@ -15,7 +15,7 @@
 
 #include "broker/authentication/delegation_token.h"
 #include "broker/authentication/scram.h"
-#include "protocol/uuid.h"
+#include "protocol/kafka/uuid.h"
 
 struct broker;
 struct delegation_tokens;

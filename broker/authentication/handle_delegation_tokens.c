@@ -26,8 +26,8 @@
 #include "broker/request/commit.h"
 #include "broker/request/connection_state.h"
 #include "broker/request/response.h"
-#include "protocol/error.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/error.h"
+#include "protocol/kafka/messages.h"
 
 #define USER_TYPE "User"
 

@@ -39,8 +39,8 @@
 #include "broker/request/connection_state.h"
 #include "broker/request/response.h"
 #include "protocol/base/mem.h"
-#include "protocol/error.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/error.h"
+#include "protocol/kafka/messages.h"
 
 enum {
     MECHANISM_SHOWN_MAX = 40, /* characters of the name that are logged */

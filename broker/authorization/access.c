@@ -10,7 +10,7 @@
 #include "broker/request/client_log.h"
 #include "broker/request/connection.h"
 #include "broker/request/request.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/messages.h"
 
 /* Write an IPv6 address as Java does, without "::". Returns null for other texts. */
 static struct bytes long_host(const char *host, char to[INET6_ADDRSTRLEN])

@@ -20,7 +20,7 @@
 #include "broker/request/client_log.h"
 #include "broker/request/connection.h"
 #include "broker/request/request.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/messages.h"
 #include "protocol/text/c_locale.h"
 
 enum { LINE_MAX_BYTES = 600 }; /* a line that is longer gets no more changes */

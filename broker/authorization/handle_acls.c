@@ -15,8 +15,8 @@
 #include "broker/request/broker.h"
 #include "broker/request/commit.h"
 #include "broker/request/response.h"
-#include "protocol/error.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/error.h"
+#include "protocol/kafka/messages.h"
 
 #define NO_AUTHORIZER "No authorizer is configured: every client has all permissions"
 

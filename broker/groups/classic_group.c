@@ -34,7 +34,7 @@
 #include "broker/groups/consumer_protocol.h"
 #include "broker/request/mutation.h"
 #include "protocol/base/mem.h"
-#include "protocol/error.h"
+#include "protocol/kafka/error.h"
 
 #define NS_PER_MS INT64_C(1000000)
 

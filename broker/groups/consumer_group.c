@@ -35,7 +35,7 @@
 
 #include "broker/request/mutation.h"
 #include "protocol/base/mem.h"
-#include "protocol/error.h"
+#include "protocol/kafka/error.h"
 
 #define NS_PER_MS INT64_C(1000000)
 

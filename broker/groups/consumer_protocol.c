@@ -6,7 +6,7 @@
 #include <errno.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/codec.h"
+#include "protocol/kafka/codec.h"
 
 enum {
     NEWEST = 3, /* newest known version of subscriptions and of assignments */

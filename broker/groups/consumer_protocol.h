@@ -15,7 +15,7 @@
 #include "broker/groups/topic_view.h"
 #include "protocol/base/arena.h"
 #include "protocol/base/bytes.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/messages.h"
 
 struct consumer_subscription {
     struct arena arena;

@@ -25,7 +25,7 @@
 #include "protocol/base/heap.h"
 #include "protocol/base/list.h"
 #include "protocol/base/tree.h"
-#include "protocol/uuid.h"
+#include "protocol/kafka/uuid.h"
 
 struct group;
 struct classic_join;

@@ -41,7 +41,7 @@
 #include "broker/request/unload_list.h"
 #include "broker/transactions/transaction_coordinator.h"
 #include "protocol/base/mem.h"
-#include "protocol/error.h"
+#include "protocol/kafka/error.h"
 #include "storage/storage.h"
 
 enum { BUCKET_COUNT = 1024 };

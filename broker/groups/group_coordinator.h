@@ -24,7 +24,7 @@
 #include "broker/groups/consumer_group.h"
 #include "broker/request/committed_offset.h"
 #include "protocol/base/bytes.h"
-#include "protocol/uuid.h"
+#include "protocol/kafka/uuid.h"
 
 struct broker;
 struct group_coordinator;

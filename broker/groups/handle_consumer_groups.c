@@ -17,8 +17,8 @@
 #include "broker/request/request.h"
 #include "broker/request/response.h"
 #include "protocol/base/mem.h"
-#include "protocol/error.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/error.h"
+#include "protocol/kafka/messages.h"
 
 /* ---- ConsumerGroupHeartbeat ---- */
 

@@ -22,8 +22,8 @@
 #include "broker/request/response.h"
 #include "broker/request/topic_name.h"
 #include "broker/transactions/transaction_coordinator.h"
-#include "protocol/error.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/error.h"
+#include "protocol/kafka/messages.h"
 
 static void deletion_cancel(struct request *request)
 {

@@ -24,9 +24,9 @@
 #include "broker/request/request.h"
 #include "broker/request/response.h"
 #include "broker/transactions/transaction_coordinator.h"
-#include "protocol/codec.h"
-#include "protocol/error.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/codec.h"
+#include "protocol/kafka/error.h"
+#include "protocol/kafka/messages.h"
 
 /* ---- OffsetCommit ---- */
 

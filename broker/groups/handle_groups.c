@@ -21,9 +21,9 @@
 #include "broker/request/request.h"
 #include "broker/request/response.h"
 #include "protocol/base/mem.h"
-#include "protocol/codec.h"
-#include "protocol/error.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/codec.h"
+#include "protocol/kafka/error.h"
+#include "protocol/kafka/messages.h"
 #include "protocol/text/c_locale.h"
 
 static int64_t request_now(const struct request *request)

@@ -26,8 +26,8 @@
 #include "broker/request/response.h"
 #include "broker/transactions/handle_transactions.h"
 #include "broker/transactions/transaction_coordinator.h"
-#include "protocol/error.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/error.h"
+#include "protocol/kafka/messages.h"
 
 struct addition {
     struct topic_partition partition;

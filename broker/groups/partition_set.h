@@ -13,7 +13,7 @@
 #include <stdint.h>
 
 #include "protocol/base/bytes.h"
-#include "protocol/topic_partition.h"
+#include "protocol/kafka/topic_partition.h"
 
 struct cursor;
 

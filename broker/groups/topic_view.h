@@ -10,7 +10,7 @@
 #include <stdint.h>
 
 #include "protocol/base/bytes.h"
-#include "protocol/uuid.h"
+#include "protocol/kafka/uuid.h"
 
 struct request;
 struct storage;

@@ -15,7 +15,7 @@
 #define BROKER_INTERNAL_TOPICS_DELETED_TOPICS_H
 
 #include "protocol/base/bytes.h"
-#include "protocol/uuid.h"
+#include "protocol/kafka/uuid.h"
 
 struct broker;
 struct deleted_topics;

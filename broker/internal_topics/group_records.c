@@ -17,8 +17,8 @@
 #include "broker/shares/share_group.h"
 #include "protocol/base/arena.h"
 #include "protocol/base/mem.h"
-#include "protocol/codec.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/codec.h"
+#include "protocol/kafka/messages.h"
 
 enum key_type { /* Kafka's CoordinatorRecordType */
     KEY_GROUP_METADATA = 2,

@@ -22,8 +22,8 @@
 #include "broker/transactions/transaction.h"
 #include "broker/transactions/transaction_coordinator.h"
 #include "protocol/base/mem.h"
-#include "protocol/codec.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/codec.h"
+#include "protocol/kafka/messages.h"
 
 enum key_type { /* Kafka's CoordinatorRecordType; each topic has its own numbers */
     KEY_TRANSACTION_LOG = 0,

@@ -22,7 +22,7 @@
 
 #include "protocol/base/mem.h"
 #include "protocol/base/tree.h"
-#include "protocol/record.h"
+#include "protocol/kafka/record.h"
 
 struct virtual_entry {
     struct tree_node node; /* in partition->entries, ordered by lsn */

@@ -24,7 +24,7 @@
 #include <stdint.h>
 
 #include "protocol/base/bytes.h"
-#include "protocol/uuid.h"
+#include "protocol/kafka/uuid.h"
 #include "storage/storage.h"
 
 enum {

@@ -5,7 +5,7 @@
 #include "broker/groups/group_coordinator.h"
 #include "broker/library/reader.h"
 #include "protocol/base/mem.h"
-#include "protocol/error.h"
+#include "protocol/kafka/error.h"
 
 /* ---- reading, on the loop's thread ----------------------------------------------------------- */
 

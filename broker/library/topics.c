@@ -4,7 +4,7 @@
 #include "broker/library/library.h"
 #include "broker/request/topic_name.h"
 #include "broker/topics/topic_change.h"
-#include "protocol/error.h"
+#include "protocol/kafka/error.h"
 
 const struct topic *library_topic(
     millrace_broker *broker, const char *name, millrace_error *error, bool *ret_retry)

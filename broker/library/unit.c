@@ -11,9 +11,9 @@
 #include "broker/library/library.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/murmur2.h"
-#include "protocol/compress.h"
-#include "protocol/error.h"
-#include "protocol/record.h"
+#include "protocol/kafka/compress.h"
+#include "protocol/kafka/error.h"
+#include "protocol/kafka/record.h"
 #include "storage/error_text.h"
 
 /* Records of a unit for one partition: as many as fit into a record batch. */

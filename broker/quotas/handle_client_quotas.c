@@ -16,8 +16,8 @@
 #include "broker/request/commit.h"
 #include "broker/request/response.h"
 #include "broker/request/topic_name.h"
-#include "protocol/error.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/error.h"
+#include "protocol/kafka/messages.h"
 
 /* ---- DescribeClientQuotas ---- */
 

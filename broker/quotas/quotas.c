@@ -7,7 +7,7 @@
 #include "broker/request/broker.h"
 #include "broker/request/connection.h"
 #include "protocol/base/mem.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/messages.h"
 
 /* ---- the quotas in the store ---- */
 

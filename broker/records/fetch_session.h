@@ -23,7 +23,7 @@
 
 #include "protocol/base/list.h"
 #include "protocol/base/tree.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/messages.h"
 
 struct random;
 

@@ -11,8 +11,8 @@
 #include "broker/request/broker.h"
 #include "broker/request/response.h"
 #include "broker/request/topic_name.h"
-#include "protocol/error.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/error.h"
+#include "protocol/kafka/messages.h"
 
 static bool describe_producers_count(void *context, const struct producer_state *producer)
 {

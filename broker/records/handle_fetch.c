@@ -64,8 +64,8 @@
 #include "broker/request/connection.h"
 #include "broker/request/memory.h"
 #include "broker/request/response.h"
-#include "protocol/batch.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/batch.h"
+#include "protocol/kafka/messages.h"
 #include "storage/segment/file_range.h"
 
 /* Size in bytes. If the first batch of a response is at most this large, it is returned even if it

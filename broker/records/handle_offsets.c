@@ -30,7 +30,7 @@
 #include "broker/request/response.h"
 #include "broker/request/topic_name.h"
 #include "protocol/base/mem.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/messages.h"
 
 enum {
     LOOKUPS_MAX = 8, /* lookups that run at the same time for one request */

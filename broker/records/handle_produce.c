@@ -57,8 +57,8 @@
 #include "broker/transactions/handle_transactions.h"
 #include "broker/transactions/transaction_coordinator.h"
 #include "protocol/base/mem.h"
-#include "protocol/error.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/error.h"
+#include "protocol/kafka/messages.h"
 #include "storage/error_text.h"
 #include "storage/large_batch.h"
 

@@ -7,7 +7,7 @@
 #include <errno.h>
 
 #include "broker/request/request.h"
-#include "protocol/error.h"
+#include "protocol/kafka/error.h"
 #include "storage/storage.h"
 
 enum isolation { ISOLATION_READ_UNCOMMITTED = 0, ISOLATION_READ_COMMITTED = 1 };

@@ -8,7 +8,7 @@
 #ifndef BROKER_RECORDS_PREPARATION_H
 #define BROKER_RECORDS_PREPARATION_H
 
-#include "protocol/batch.h"
+#include "protocol/kafka/batch.h"
 
 struct preparation {
     /* fields that the caller sets */

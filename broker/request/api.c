@@ -1,13 +1,13 @@
 /*
  * See api.h.
  *
- * To serve another API, add its messages to protocol/messages.schema, its handler to a file
+ * To serve another API, add its messages to protocol/kafka/messages.schema, its handler to a file
  * handle_<family>.c and its row to `table`, and remove its row from `absent`.
  */
 #include "broker/request/api.h"
 
 #include "protocol/base/check.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/messages.h"
 
 static const struct api table[] = {
     { API_PRODUCE, handle_produce, true },

@@ -10,7 +10,7 @@
 
 #include "broker/request/group_partition.h"
 #include "protocol/base/bytes.h"
-#include "protocol/uuid.h"
+#include "protocol/kafka/uuid.h"
 
 struct write_batch;
 

@@ -34,8 +34,8 @@
 #include "broker/request/broker.h"
 #include "broker/request/connection_state.h"
 #include "protocol/base/mem.h"
-#include "protocol/header.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/header.h"
+#include "protocol/kafka/messages.h"
 #include "storage/segment/file_range.h"
 
 #define USER_TYPE "User:" /* the type of all principals */

@@ -4,8 +4,8 @@
 
 #include "broker/request/connection.h"
 #include "broker/request/login.h"
-#include "protocol/codec.h"
-#include "protocol/frame.h"
+#include "protocol/kafka/codec.h"
+#include "protocol/kafka/frame.h"
 #include "storage/platform/timers.h"
 
 /* Frames of up to this number of bytes do not count in broker->memory.frames. */

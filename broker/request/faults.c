@@ -7,7 +7,7 @@
 #include "broker/request/api.h"
 #include "broker/request/broker.h"
 #include "broker/request/request.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/messages.h"
 
 /* Return the fault, or the index after the last one. */
 static uint32_t find_fault(const struct faults *faults, int16_t api, bool response)

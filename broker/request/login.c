@@ -4,8 +4,8 @@
 #include "broker/request/broker.h"
 #include "broker/request/client_log.h"
 #include "broker/request/connection_state.h"
-#include "protocol/error.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/error.h"
+#include "protocol/kafka/messages.h"
 
 enum { RENEWAL_PAUSE_MS = 1000 };
 

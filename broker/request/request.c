@@ -32,9 +32,9 @@
 #include "broker/request/connection_state.h"
 #include "broker/request/faults.h"
 #include "protocol/base/mem.h"
-#include "protocol/error.h"
-#include "protocol/header.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/error.h"
+#include "protocol/kafka/header.h"
+#include "protocol/kafka/messages.h"
 
 enum {
     SPARE_REQUESTS_MAX = 64,     /* freed requests that are kept for reuse, with their arenas */

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "broker/request/broker.h"
-#include "protocol/error.h"
+#include "protocol/kafka/error.h"
 
 enum { TEXT_MAX = 512, ELEMENTS_MIN = 4096, ELEMENTS_MAX = 256 * 1024 };
 

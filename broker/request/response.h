@@ -9,7 +9,7 @@
 #define BROKER_REQUEST_RESPONSE_H
 
 #include "broker/request/request.h"
-#include "protocol/codec.h"
+#include "protocol/kafka/codec.h"
 
 /* Return an array of `count` elements with default values. NULL: the request has failed. */
 void *response_array(

@@ -9,7 +9,7 @@
 
 #include "broker/request/broker.h"
 #include "protocol/base/mem.h"
-#include "protocol/codec.h"
+#include "protocol/kafka/codec.h"
 
 enum { TOPICS_MIN = 16 };
 

@@ -12,7 +12,7 @@
 
 #include "protocol/base/check.h"
 #include "protocol/base/histogram.h"
-#include "protocol/uuid.h"
+#include "protocol/kafka/uuid.h"
 
 struct broker;
 struct message;

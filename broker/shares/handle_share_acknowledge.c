@@ -18,8 +18,8 @@
 #include "broker/request/response.h"
 #include "broker/shares/share_config.h"
 #include "broker/shares/share_request.h"
-#include "protocol/error.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/error.h"
+#include "protocol/kafka/messages.h"
 
 static void share_acknowledge_refuse(struct request *request, int16_t code)
 {

@@ -45,9 +45,9 @@
 #include "broker/shares/share_config.h"
 #include "broker/shares/share_request.h"
 #include "protocol/base/mem.h"
-#include "protocol/batch.h"
-#include "protocol/error.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/batch.h"
+#include "protocol/kafka/error.h"
+#include "protocol/kafka/messages.h"
 
 enum {
     ROUNDS_MAX = 16,

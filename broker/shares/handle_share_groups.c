@@ -15,8 +15,8 @@
 #include "broker/request/response.h"
 #include "broker/shares/share_config.h"
 #include "broker/shares/share_coordinator.h"
-#include "protocol/error.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/error.h"
+#include "protocol/kafka/messages.h"
 
 enum { MEMBER_ID_LEN_MAX = 36 }; /* the length of a UUID as text */
 

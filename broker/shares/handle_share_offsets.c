@@ -15,9 +15,9 @@
 #include "broker/request/commit.h"
 #include "broker/request/response.h"
 #include "broker/shares/share_coordinator.h"
-#include "protocol/codec.h"
-#include "protocol/error.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/codec.h"
+#include "protocol/kafka/error.h"
+#include "protocol/kafka/messages.h"
 
 /* Returns the share group with this id, or NULL if there is none. */
 static struct share_group *share_group_find(struct request *request, struct bytes id)

@@ -30,7 +30,7 @@
 #include "broker/request/mutation.h"
 #include "broker/shares/share_config.h"
 #include "protocol/base/mem.h"
-#include "protocol/error.h"
+#include "protocol/kafka/error.h"
 
 enum { SAVE_BYTES = 1 << 20, RETRY_MS = 100 };
 

@@ -23,7 +23,7 @@
 
 #include "broker/shares/share_group.h"
 #include "broker/shares/share_partition.h"
-#include "protocol/topic_partition.h"
+#include "protocol/kafka/topic_partition.h"
 #include "storage/storage.h"
 
 struct broker;

@@ -21,7 +21,7 @@
 
 #include "protocol/base/cursor.h"
 #include "protocol/base/mem.h"
-#include "protocol/error.h"
+#include "protocol/kafka/error.h"
 
 static const struct group_operations operations;
 

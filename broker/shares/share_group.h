@@ -30,7 +30,7 @@
 #include <stdint.h>
 
 #include "broker/groups/group.h"
-#include "protocol/topic_partition.h"
+#include "protocol/kafka/topic_partition.h"
 
 struct share_group;
 

@@ -5,7 +5,7 @@
 #include "broker/request/broker.h"
 #include "broker/request/response.h"
 #include "broker/shares/share_config.h"
-#include "protocol/error.h"
+#include "protocol/kafka/error.h"
 
 bool share_request_has_ids(struct bytes group, struct bytes member)
 {

@@ -9,7 +9,7 @@
 #include "processors/sql/rows/written.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/murmur2.h"
-#include "protocol/record.h"
+#include "protocol/kafka/record.h"
 #include "storage/error_text.h"
 
 struct inserting {

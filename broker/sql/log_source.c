@@ -4,7 +4,7 @@
 #include <errno.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/batch.h"
+#include "protocol/kafka/batch.h"
 
 enum source_kind { SOURCE_OPEN, SOURCE_READ, SOURCE_FIND_TIME, SOURCE_LIST };
 

@@ -9,7 +9,7 @@
 #include "broker/request/broker.h"
 #include "broker/request/response.h"
 #include "protocol/base/cursor.h"
-#include "protocol/error.h"
+#include "protocol/kafka/error.h"
 
 int16_t config_view_refusal(
     const struct request *request, int32_t operation, int8_t type, struct bytes name)

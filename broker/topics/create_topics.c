@@ -13,7 +13,7 @@
 #include "broker/quotas/quotas.h"
 #include "broker/request/broker.h"
 #include "broker/request/response.h"
-#include "protocol/error.h"
+#include "protocol/kafka/error.h"
 
 static bool create_topics_can_collide(struct bytes name)
 {

@@ -32,8 +32,8 @@
 #include "broker/topics/config_view.h"
 #include "processors/processors.h"
 #include "protocol/base/mem.h"
-#include "protocol/error.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/error.h"
+#include "protocol/kafka/messages.h"
 #include "protocol/text/c_locale.h"
 
 enum edit_op { EDIT_SET, EDIT_DELETE, EDIT_APPEND, EDIT_SUBTRACT };

@@ -29,8 +29,8 @@
 #include "broker/request/response.h"
 #include "broker/request/topic_name.h"
 #include "broker/topics/config_view.h"
-#include "protocol/error.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/error.h"
+#include "protocol/kafka/messages.h"
 #include "protocol/text/url_passwords.h"
 
 enum { KEYS_MAX = 64 }; /* most keys of a topic or a group */

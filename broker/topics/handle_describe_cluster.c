@@ -7,8 +7,8 @@
 #include "broker/request/broker.h"
 #include "broker/request/response.h"
 #include "broker/topics/describe_cluster.h"
-#include "protocol/error.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/error.h"
+#include "protocol/kafka/messages.h"
 
 enum { ENDPOINT_BROKERS = 1, ENDPOINT_CONTROLLERS = 2 };
 

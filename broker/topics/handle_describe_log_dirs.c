@@ -13,8 +13,8 @@
 #include "broker/request/response.h"
 #include "broker/request/topic_name.h"
 #include "protocol/base/mem.h"
-#include "protocol/error.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/error.h"
+#include "protocol/kafka/messages.h"
 
 enum { FIRST_VERSION_OF_SPACE = 4 };
 

@@ -14,8 +14,8 @@
 #include "broker/request/connection_state.h"
 #include "broker/request/feature_levels.h"
 #include "broker/request/response.h"
-#include "protocol/error.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/error.h"
+#include "protocol/kafka/messages.h"
 
 /* ---- UpdateFeatures ------------------------------------------------------------------------ */
 

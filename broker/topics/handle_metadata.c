@@ -31,8 +31,8 @@
 #include "broker/request/response.h"
 #include "broker/topics/create_topics.h"
 #include "broker/topics/describe_cluster.h"
-#include "protocol/error.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/error.h"
+#include "protocol/kafka/messages.h"
 
 struct metadata {
     struct metadata_response_topic *rows;

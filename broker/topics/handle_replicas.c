@@ -10,8 +10,8 @@
 #include "broker/request/api.h"
 #include "broker/request/broker.h"
 #include "broker/request/response.h"
-#include "protocol/error.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/error.h"
+#include "protocol/kafka/messages.h"
 
 static int16_t replicas_refusal(const struct request *request, int32_t operation)
 {

@@ -32,8 +32,8 @@
 #include "broker/topics/create_topics.h"
 #include "broker/topics/topic_change.h"
 #include "processors/processors.h"
-#include "protocol/error.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/error.h"
+#include "protocol/kafka/messages.h"
 #include "storage/topic_config.h"
 
 /* The error of one topic. */

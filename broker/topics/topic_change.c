@@ -11,7 +11,7 @@
 #include "broker/shares/share_coordinator.h"
 #include "broker/topics/create_topics.h"
 #include "protocol/base/mem.h"
-#include "protocol/error.h"
+#include "protocol/kafka/error.h"
 #include "protocol/text/c_locale.h"
 
 struct change_writes {

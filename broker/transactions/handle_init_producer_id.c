@@ -22,8 +22,8 @@
 #include "broker/transactions/handle_transactions.h"
 #include "broker/transactions/producer_ids.h"
 #include "broker/transactions/transaction_coordinator.h"
-#include "protocol/error.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/error.h"
+#include "protocol/kafka/messages.h"
 
 static void init_idempotent(struct request *request)
 {

@@ -22,9 +22,9 @@
 #include "broker/transactions/handle_transactions.h"
 #include "broker/transactions/transaction_coordinator.h"
 #include "protocol/base/mem.h"
-#include "protocol/error.h"
-#include "protocol/messages.h"
-#include "protocol/record.h"
+#include "protocol/kafka/error.h"
+#include "protocol/kafka/messages.h"
+#include "protocol/kafka/record.h"
 #include "protocol/text/c_locale.h"
 
 enum { PATTERN_LEN_MAX = 249 }; /* longest regular expression for transactional ids, in bytes */

@@ -19,8 +19,8 @@
 #include "broker/request/response.h"
 #include "broker/transactions/handle_transactions.h"
 #include "broker/transactions/transaction_coordinator.h"
-#include "protocol/error.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/error.h"
+#include "protocol/kafka/messages.h"
 
 int16_t transaction_code_for(int16_t code, int16_t version, int16_t knows_fenced)
 {

@@ -25,7 +25,7 @@
 #include "broker/request/mutation.h"
 #include "protocol/base/cursor.h"
 #include "protocol/base/mem.h"
-#include "protocol/error.h"
+#include "protocol/kafka/error.h"
 
 enum { TRANSACTION_FORMAT = 1, PARTITION_SIZE = 20 };
 

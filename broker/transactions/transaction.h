@@ -30,7 +30,7 @@
 #include <stdint.h>
 
 #include "protocol/base/bytes.h"
-#include "protocol/topic_partition.h"
+#include "protocol/kafka/topic_partition.h"
 
 enum transaction_state { /* the values are those of Kafka */
     TRANSACTION_EMPTY,

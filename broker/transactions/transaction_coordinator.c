@@ -36,8 +36,8 @@
 #include "broker/request/unload_list.h"
 #include "broker/transactions/producer_ids.h"
 #include "protocol/base/mem.h"
-#include "protocol/error.h"
-#include "protocol/record.h"
+#include "protocol/kafka/error.h"
+#include "protocol/kafka/record.h"
 #include "storage/storage.h"
 
 enum {

@@ -19,7 +19,7 @@
 
 #include "processors/include/millrace/processor.h"
 #include "processors/task/store_read.h"
-#include "protocol/record.h"
+#include "protocol/kafka/record.h"
 
 enum { DRIVER_PARTITIONS_MAX = 10000, DRIVER_REASON_SIZE = 1024 };
 #define DRIVER_NO_TAG UINT64_MAX

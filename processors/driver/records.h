@@ -16,7 +16,7 @@
 
 #include "processors/task/partition_clock.h"
 #include "protocol/base/bytes.h"
-#include "protocol/record.h"
+#include "protocol/kafka/record.h"
 
 struct listed_record {
     int64_t time; /* when it arrives; TASK_NO_TIME: before all others */

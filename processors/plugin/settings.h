@@ -43,7 +43,7 @@
 
 #include "processors/include/millrace/processor.h"
 #include "protocol/base/check.h"
-#include "protocol/compress.h"
+#include "protocol/kafka/compress.h"
 
 /* The size of a window of the kind MR_WIN_ALL, which contains all valid times. */
 #define WINDOW_ALL_MS (INT64_C(1) << 61)

@@ -19,7 +19,7 @@
 #include "processors/task/partition_clock.h"
 #include "protocol/base/bytes.h"
 #include "protocol/base/check.h"
-#include "protocol/uuid.h"
+#include "protocol/kafka/uuid.h"
 
 enum { TASK_CHECKPOINT_VERSION = 3, TASK_CHECKPOINT_LISTS_MAX = 1 << 20 };
 

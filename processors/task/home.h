@@ -11,7 +11,7 @@
 #include <stdint.h>
 
 #include "protocol/base/bytes.h"
-#include "protocol/record.h"
+#include "protocol/kafka/record.h"
 
 /* The header of a changelog record whose row does not belong to the record key that equals its own
  * key: the value of store_row.home (u64, big-endian). */

@@ -16,7 +16,7 @@
 #include "protocol/base/buffer.h"
 #include "protocol/base/check.h"
 #include "protocol/base/list.h"
-#include "protocol/record.h"
+#include "protocol/kafka/record.h"
 
 struct input_reader {
     struct list chunks;   /* struct chunk, oldest first */

@@ -16,7 +16,7 @@
 #include "processors/task/undo_log.h"
 #include "protocol/base/bytes.h"
 #include "protocol/base/check.h"
-#include "protocol/record.h"
+#include "protocol/kafka/record.h"
 
 /* A finished batch: `len` bytes at position `at` of the buffer that outputs_seal filled. */
 struct sealed_batch {

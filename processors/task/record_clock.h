@@ -11,7 +11,7 @@
 
 #include <string.h>
 
-#include "protocol/record.h"
+#include "protocol/kafka/record.h"
 
 #define RECORD_CLOCK_HEADER "millrace.clock"
 

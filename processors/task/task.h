@@ -74,7 +74,7 @@
 #include "processors/task/undo_log.h"
 #include "processors/task/window_store.h"
 #include "protocol/base/arena.h"
-#include "protocol/compress.h"
+#include "protocol/kafka/compress.h"
 
 enum {
     TASK_ARRAY_MAX = 256,                 /* records or rows in one call of the plugin */

@@ -32,9 +32,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "protocol/batch.h"
-#include "protocol/compress.h"
-#include "protocol/record.h"
+#include "protocol/kafka/batch.h"
+#include "protocol/kafka/compress.h"
+#include "protocol/kafka/record.h"
 #include "storage/compaction/offset_map.h"
 #include "storage/platform/clock_steps.h"
 

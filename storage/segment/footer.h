@@ -40,7 +40,7 @@
 
 #include "protocol/base/bytes.h"
 #include "protocol/base/check.h"
-#include "protocol/batch.h"
+#include "protocol/kafka/batch.h"
 #include "storage/platform/disk.h"
 #include "storage/segment/aborted_transaction.h"
 #include "storage/segment/index.h"

@@ -14,7 +14,7 @@
 #include <stdint.h>
 
 #include "protocol/base/buffer.h"
-#include "protocol/batch.h"
+#include "protocol/kafka/batch.h"
 #include "storage/platform/disk.h"
 
 /* A segment file to read. It is created on the event loop, and used there or by one worker job. */

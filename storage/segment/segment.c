@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/batch.h"
+#include "protocol/kafka/batch.h"
 
 struct segment *segment_create(
     struct log *log, uint32_t index_step, const struct segment_metadata *meta)

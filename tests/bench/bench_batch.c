@@ -15,8 +15,8 @@
 #include "protocol/base/crc32c.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/random.h"
-#include "protocol/batch.h"
-#include "protocol/record.h"
+#include "protocol/kafka/batch.h"
+#include "protocol/kafka/record.h"
 
 enum { BATCH_BYTES = 64 << 10, RUN_BYTES = 256 << 20 };
 static const double seconds_min = 0.4;

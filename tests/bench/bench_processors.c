@@ -27,7 +27,7 @@
 #include "processors/plugin/module.h"
 #include "processors/processors.h"
 #include "protocol/base/mem.h"
-#include "protocol/record.h"
+#include "protocol/kafka/record.h"
 #include "tests/bench/real_platform.h"
 
 const mr_module *hashtags_module(void);

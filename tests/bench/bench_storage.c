@@ -28,8 +28,8 @@
 
 #include "processors/workers.h"
 #include "protocol/base/mem.h"
-#include "protocol/batch.h"
-#include "protocol/record.h"
+#include "protocol/kafka/batch.h"
+#include "protocol/kafka/record.h"
 #include "storage/storage.h"
 #include "tests/bench/real_platform.h"
 

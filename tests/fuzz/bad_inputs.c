@@ -29,8 +29,8 @@
 
 #include "broker/request/api.h"
 #include "protocol/base/mem.h"
-#include "protocol/header.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/header.h"
+#include "protocol/kafka/messages.h"
 #include "tests/fuzz/checked_broker.h"
 #include "tests/fuzz/field_offsets.h"
 #include "tests/fuzz/grammar.h"

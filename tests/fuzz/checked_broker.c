@@ -2,7 +2,7 @@
 #include "tests/fuzz/checked_broker.h"
 
 #include "broker/request/api.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/messages.h"
 
 enum { RESPONSE_ARENA_MAX = 64 << 20 };
 

@@ -10,7 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "protocol/codec.h"
+#include "protocol/kafka/codec.h"
 
 enum field_offset_kind {
     OFFSET_LENGTH,   /* length of a string, bytes or records */

@@ -11,8 +11,8 @@
 #include <string.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/batch.h"
-#include "protocol/record.h"
+#include "protocol/kafka/batch.h"
+#include "protocol/kafka/record.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

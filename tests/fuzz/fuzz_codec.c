@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/messages.h"
 #include "tests/messages.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

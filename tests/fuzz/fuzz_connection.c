@@ -13,7 +13,7 @@
 #include <string.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/header.h"
+#include "protocol/kafka/header.h"
 #include "tests/fuzz/checked_broker.h"
 #include "tests/fuzz/grammar.h"
 #include "tests/fuzz/pieces.h"

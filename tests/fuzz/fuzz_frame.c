@@ -12,7 +12,7 @@
 
 #include "protocol/base/bytes.h"
 #include "protocol/base/random.h"
-#include "protocol/frame.h"
+#include "protocol/kafka/frame.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/record.h"
+#include "protocol/kafka/record.h"
 
 enum {
     /* value of the first 15 bytes of a placeholder UUID; the last byte is an index in

@@ -16,7 +16,7 @@
 
 #include "protocol/base/arena.h"
 #include "protocol/base/random.h"
-#include "protocol/codec.h"
+#include "protocol/kafka/codec.h"
 
 struct grammar {
     struct random random;

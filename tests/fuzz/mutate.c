@@ -11,8 +11,8 @@
 
 #include "broker/request/api.h"
 #include "protocol/base/mem.h"
-#include "protocol/header.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/header.h"
+#include "protocol/kafka/messages.h"
 #include "tests/fuzz/grammar.h"
 #include "tests/fuzz/pieces.h"
 

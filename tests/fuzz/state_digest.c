@@ -2,8 +2,8 @@
 #include "tests/fuzz/state_digest.h"
 
 #include "protocol/base/mem.h"
-#include "protocol/header.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/header.h"
+#include "protocol/kafka/messages.h"
 
 enum { PARTITIONS_ASKED = 16, ASK_MS = 20, ASK_TIMES = 100 };
 

@@ -10,8 +10,8 @@
 #include <time.h>
 
 #include "protocol/base/random.h"
-#include "protocol/compress.h"
-#include "protocol/header.h"
+#include "protocol/kafka/compress.h"
+#include "protocol/kafka/header.h"
 #include "tools/bench/latency.h"
 #include "tools/client/client_file.h"
 #include "tools/client/interrupt.h"

@@ -8,8 +8,8 @@
 
 #include "protocol/base/crc32c.h"
 #include "protocol/base/mem.h"
-#include "protocol/error.h"
-#include "protocol/record.h"
+#include "protocol/kafka/error.h"
+#include "protocol/kafka/record.h"
 #include "tools/bench/bench.h"
 
 enum { FETCH_WAIT_MS = 500, FETCH_BYTES_MAX = 16 << 20, FINAL_EPOCH = -1 };

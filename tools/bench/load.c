@@ -13,7 +13,7 @@
 
 #include "protocol/base/mem.h"
 #include "protocol/base/numbers.h"
-#include "protocol/error.h"
+#include "protocol/kafka/error.h"
 #include "tools/bench/bench.h"
 
 enum { EVENTS_MAX = 64, CHECK_NS = 250 * 1000 * 1000, RETRY_MS = 5 };

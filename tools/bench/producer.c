@@ -8,8 +8,8 @@
  */
 #include "protocol/base/crc32c.h"
 #include "protocol/base/mem.h"
-#include "protocol/error.h"
-#include "protocol/record.h"
+#include "protocol/kafka/error.h"
+#include "protocol/kafka/record.h"
 #include "tools/bench/bench.h"
 
 enum {

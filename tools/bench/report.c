@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/error.h"
+#include "protocol/kafka/error.h"
 #include "protocol/text/terminal.h"
 #include "tools/bench/bench.h"
 #include "tools/print_json.h"

@@ -10,7 +10,7 @@
 
 #include "broker/authentication/scram.h"
 #include "protocol/base/mem.h"
-#include "protocol/error.h"
+#include "protocol/kafka/error.h"
 #include "protocol/text/base64.h"
 #include "tools/bench/properties.h"
 

@@ -3,7 +3,7 @@
 #include <inttypes.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/error.h"
+#include "protocol/kafka/error.h"
 #include "tools/bench/bench.h"
 
 /* The steps in this file return 0, one of Kafka's error codes, or FAILED after bench_fail. */

@@ -15,7 +15,7 @@
 #include <unistd.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/header.h"
+#include "protocol/kafka/header.h"
 
 enum {
     API_VERSIONS_KEY = 18,

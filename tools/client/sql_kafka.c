@@ -5,7 +5,7 @@
 
 #include "processors/sql/formats/json.h"
 #include "protocol/base/mem.h"
-#include "protocol/record.h"
+#include "protocol/kafka/record.h"
 #include "tools/client/message.h"
 
 enum { BATCH_RECORDS = 5000, BATCH_BYTES = 4 << 20, WAIT_MS = 100 };

@@ -1,5 +1,5 @@
 /* What all clients of a job have in common. See job.h. */
-#include "protocol/error.h"
+#include "protocol/kafka/error.h"
 #include "tools/cluster/job.h"
 
 enum { TRIM_MS = 2000, ERROR_TEXT_SIZE = 256 };

@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "protocol/record.h"
+#include "protocol/kafka/record.h"
 
 /* The aborted transactions, by first offset: [0, open) have begun and not ended, [next, count) have
  * not begun. */

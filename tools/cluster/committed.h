@@ -9,7 +9,7 @@
 #define CLUSTER_COMMITTED_H
 
 #include "protocol/base/buffer.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/messages.h"
 
 struct committed {
     struct buffer *batches; /* set by the caller: empty, with room for all bytes of the response */

@@ -10,7 +10,7 @@
 #include <librdkafka/rdkafka.h>
 
 #include "protocol/base/list.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/messages.h"
 #include "tools/link.h"
 
 enum { CONNECTION_TEXT_SIZE = 256 };

@@ -13,7 +13,7 @@
 
 #include "processors/writers.h"
 #include "protocol/base/buffer.h"
-#include "protocol/record.h"
+#include "protocol/kafka/record.h"
 #include "tools/cluster/fetcher.h"
 
 enum { FEED_CHUNK_BYTES = 256 << 10 };

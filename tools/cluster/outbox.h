@@ -6,7 +6,7 @@
 #ifndef CLUSTER_OUTBOX_H
 #define CLUSTER_OUTBOX_H
 
-#include "protocol/record.h"
+#include "protocol/kafka/record.h"
 
 /* The settings that the outboxes of a producer share. */
 struct outbox_format {

@@ -11,7 +11,7 @@
 #define CLUSTER_SNAPSHOT_H
 
 #include "protocol/base/bytes.h"
-#include "protocol/uuid.h"
+#include "protocol/kafka/uuid.h"
 
 enum { SNAPSHOT_FILE_BYTES = 4 << 20 }; /* a file of this size gets no further frame */
 

@@ -12,7 +12,7 @@
 #include "processors/sql/adhoc/run.h"
 #include "processors/sql/adhoc/text_rows.h"
 #include "processors/sql/rows/reader.h"
-#include "protocol/record.h"
+#include "protocol/kafka/record.h"
 
 /* The records that a query needs. */
 struct sql_needed {

@@ -17,7 +17,7 @@
 #include <string.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/error.h"
+#include "protocol/kafka/error.h"
 
 enum { ARENA_MAX = 64 << 20, IOV_MAX_COUNT = 6 };
 /* position of the correlation id in a request: after size (4), API key (2) and version (2) */

@@ -12,7 +12,7 @@
 #ifndef TESTS_SIM_BROKER_CLIENT_H
 #define TESTS_SIM_BROKER_CLIENT_H
 
-#include "protocol/header.h"
+#include "protocol/kafka/header.h"
 #include "tests/sim/broker/cluster.h"
 
 struct client;

@@ -13,7 +13,7 @@
 #ifndef TESTS_SIM_BROKER_CLUSTER_H
 #define TESTS_SIM_BROKER_CLUSTER_H
 
-#include "protocol/compress.h"
+#include "protocol/kafka/compress.h"
 #include "tests/memory_broker.h"
 #include "tests/sim/broker/group_model.h"
 #include "tests/sim/broker/ledger.h"

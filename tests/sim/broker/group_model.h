@@ -35,7 +35,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "protocol/uuid.h"
+#include "protocol/kafka/uuid.h"
 
 struct cluster;
 

@@ -16,7 +16,7 @@
 #include <stdio.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/record.h"
+#include "protocol/kafka/record.h"
 #include "tests/sim/broker/cluster.h"
 
 enum { MARK_SIZE = 6, RECORDS_SIZE_MAX = 32 << 20 };

@@ -21,8 +21,8 @@
 #define TESTS_SIM_BROKER_LEDGER_H
 
 #include "protocol/base/bytes.h"
-#include "protocol/batch.h"
-#include "protocol/uuid.h"
+#include "protocol/kafka/batch.h"
+#include "protocol/kafka/uuid.h"
 #include "storage/topic_config.h"
 
 struct cluster;

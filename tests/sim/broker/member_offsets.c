@@ -14,7 +14,7 @@
 #include <string.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/error.h"
+#include "protocol/kafka/error.h"
 
 enum {
     COMMIT_KEEPS_LAST = 4,

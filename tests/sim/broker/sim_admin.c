@@ -11,7 +11,7 @@
 #include <string.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/error.h"
+#include "protocol/kafka/error.h"
 #include "tests/sim/broker/sim_clients.h"
 #include "tests/sim/broker/sim_metadata.h"
 

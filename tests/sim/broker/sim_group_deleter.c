@@ -13,7 +13,7 @@
 #include <inttypes.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/error.h"
+#include "protocol/kafka/error.h"
 #include "tests/sim/broker/member_offsets.h"
 #include "tests/sim/broker/sim_clients.h"
 

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/error.h"
+#include "protocol/kafka/error.h"
 
 enum { VERSION_WITH_IDS = 10, VERSION_WITH_EPOCHS = 7, VERSION_WITH_CREATE = 4 };
 

@@ -5,7 +5,7 @@
 #include <inttypes.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/error.h"
+#include "protocol/kafka/error.h"
 #include "tests/sim/broker/sim_clients.h"
 
 enum { VERSION_WITH_IDS = 13, AT_EARLIEST = -2, SCAN_BYTES = 1 << 18 };

@@ -13,8 +13,8 @@
 
 #include "broker/shares/share_partition.h"
 #include "protocol/base/mem.h"
-#include "protocol/error.h"
-#include "protocol/record.h"
+#include "protocol/kafka/error.h"
+#include "protocol/kafka/record.h"
 #include "tests/sim/broker/share_model.h"
 
 enum { PACE_MS = 60, HEARTBEAT_MS = 700, HELD_MAX = 128, NEWEST = 2, LATE_MS = 6000 };

@@ -16,8 +16,8 @@
 #include "broker/groups/group_coordinator.h"
 #include "broker/shares/share_coordinator.h"
 #include "protocol/base/mem.h"
-#include "protocol/error.h"
-#include "protocol/record.h"
+#include "protocol/kafka/error.h"
+#include "protocol/kafka/record.h"
 #include "tests/sim/broker/share_model.h"
 #include "tests/sim/machine/seeds.h"
 

@@ -12,8 +12,8 @@
 #include <string.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/error.h"
-#include "protocol/record.h"
+#include "protocol/kafka/error.h"
+#include "protocol/kafka/record.h"
 #include "tests/sim/broker/txn_model.h"
 
 const char *const txn_topics[TXN_TOPICS] = { "ta", "tb", "tc" };

@@ -9,8 +9,8 @@
 
 #include "broker/records/partition.h"
 #include "protocol/base/mem.h"
-#include "protocol/error.h"
-#include "protocol/record.h"
+#include "protocol/kafka/error.h"
+#include "protocol/kafka/record.h"
 #include "tests/sim/broker/txn_model.h"
 
 enum { PRODUCERS_MAX = 64, FETCH_LAST_VERSION = 12, FETCH_FIRST_VERSION = 4 };

@@ -9,7 +9,7 @@
 #define TESTS_SIM_PROCESSORS_ENGINE_H
 
 #include "processors/processors.h"
-#include "protocol/record.h"
+#include "protocol/kafka/record.h"
 #include "tests/sim/machine/sim.h"
 
 /* Return the module of processors/examples/hashtags.c, which is linked into the test. */

@@ -9,8 +9,8 @@
 #include <string.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/batch.h"
-#include "protocol/record.h"
+#include "protocol/kafka/batch.h"
+#include "protocol/kafka/record.h"
 #include "tests/sim/machine/crash.h"
 #include "tests/sim/machine/reading.h"
 

@@ -10,8 +10,8 @@
 #include <xxhash.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/batch.h"
-#include "protocol/record.h"
+#include "protocol/kafka/batch.h"
+#include "protocol/kafka/record.h"
 #include "storage/large_batch.h"
 #include "tests/sim/machine/crash.h"
 #include "tests/sim/machine/reading.h"

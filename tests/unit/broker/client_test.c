@@ -8,7 +8,7 @@
 #include "broker/request/commit.h"
 #include "broker/request/connection.h"
 #include "protocol/base/mem.h"
-#include "protocol/error.h"
+#include "protocol/kafka/error.h"
 
 enum { ARENA_MAX = 512 << 20, STEPS_MAX = 2000000 };
 

@@ -17,7 +17,7 @@
 #ifndef TESTS_UNIT_BROKER_CLIENT_TEST_H
 #define TESTS_UNIT_BROKER_CLIENT_TEST_H
 
-#include "protocol/record.h"
+#include "protocol/kafka/record.h"
 #include "tests/memory_broker.h"
 
 struct client {

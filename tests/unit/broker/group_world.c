@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/error.h"
+#include "protocol/kafka/error.h"
 #include <criterion/criterion.h>
 
 /* The callbacks write one line for each response. The token of a request is the name of its

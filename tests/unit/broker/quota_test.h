@@ -3,7 +3,7 @@
 #define TESTS_UNIT_BROKER_QUOTA_TEST_H
 
 #include "broker/quotas/quota.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/messages.h"
 #include "tests/test.h"
 #include "tests/unit/broker/client_test.h"
 

@@ -1,8 +1,8 @@
 /* Requests about transactions and groups from a client without rights: each is refused, shows
  * nothing, and changes nothing. The oracle's table (tests/wire/oracle/scenarios_access_groups.py)
  * compares the single rights with Apache Kafka. */
-#include "protocol/error.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/error.h"
+#include "protocol/kafka/messages.h"
 #include "tests/test.h"
 #include "tests/unit/broker/client_test.h"
 

@@ -1,8 +1,8 @@
 /* test_acls.c - DescribeAcls, CreateAcls and DeleteAcls: rights, durability and limits. Apache
  * Kafka's responses are in tests/wire/oracle. */
 #include "broker/authorization/rules.h"
-#include "protocol/error.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/error.h"
+#include "protocol/kafka/messages.h"
 #include "tests/test.h"
 #include "tests/unit/broker/client_test.h"
 

@@ -2,8 +2,8 @@
 #include "broker/authorization/rules.h"
 #include "broker/config/resource_config.h"
 #include "broker/request/client_log.h"
-#include "protocol/error.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/error.h"
+#include "protocol/kafka/messages.h"
 #include "tests/test.h"
 #include "tests/unit/broker/client_test.h"
 

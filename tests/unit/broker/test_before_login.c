@@ -8,7 +8,7 @@
 #include "broker/request/connection_state.h"
 #include "broker/request/login.h"
 #include "protocol/base/mem.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/messages.h"
 #include "tests/test.h"
 #include "tests/unit/broker/client_test.h"
 #include "tests/unit/broker/heap_test.h"

@@ -5,9 +5,9 @@
 
 #include "broker/config/dynamic_config.h"
 #include "protocol/base/mem.h"
-#include "protocol/error.h"
-#include "protocol/header.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/error.h"
+#include "protocol/kafka/header.h"
+#include "protocol/kafka/messages.h"
 #include "tests/messages.h"
 #include "tests/test.h"
 #include "tests/unit/broker/client_test.h"

@@ -16,9 +16,9 @@
 #include "broker/groups/consumer_protocol.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/random.h"
-#include "protocol/codec.h"
-#include "protocol/error.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/codec.h"
+#include "protocol/kafka/error.h"
+#include "protocol/kafka/messages.h"
 
 #define SECOND INT64_C(1000000000)
 

@@ -1,7 +1,7 @@
 /* Fetch sessions (KIP-227): tests the cache of sessions alone, and then with requests of
  * clients. */
-#include "protocol/error.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/error.h"
+#include "protocol/kafka/messages.h"
 #include "tests/test.h"
 #include "tests/unit/broker/client_test.h"
 

@@ -24,7 +24,7 @@
 #include <string.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/error.h"
+#include "protocol/kafka/error.h"
 
 enum { WORDS_MAX = 24, GIVEN_MAX = 8, LINE_MAX = 300 };
 

@@ -1,7 +1,7 @@
 /* AlterConfigs, IncrementalAlterConfigs and ListConfigResources requests of clients. The expected
  * error codes are those of Apache Kafka 4.3.1 for the same requests. */
-#include "protocol/error.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/error.h"
+#include "protocol/kafka/messages.h"
 #include "tests/test.h"
 #include "tests/unit/broker/client_test.h"
 

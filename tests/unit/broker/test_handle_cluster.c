@@ -1,8 +1,8 @@
 /* Requests of administrators and their tools: replicas, directories, features, the quorum,
  * producers, pages of topics, security. The expected responses are those of Apache Kafka 4.3.1 with
  * one broker. */
-#include "protocol/error.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/error.h"
+#include "protocol/kafka/messages.h"
 #include "tests/test.h"
 #include "tests/unit/broker/client_test.h"
 

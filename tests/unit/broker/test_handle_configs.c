@@ -1,6 +1,6 @@
 /* DescribeConfigs requests of clients. */
-#include "protocol/error.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/error.h"
+#include "protocol/kafka/messages.h"
 #include "tests/test.h"
 #include "tests/unit/broker/client_test.h"
 

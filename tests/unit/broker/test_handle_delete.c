@@ -1,8 +1,8 @@
 /* DeleteRecords, DeleteGroups and OffsetDelete requests of clients. The expected error codes are
  * those of Apache Kafka 4.3.1 for the same requests. */
 #include "broker/internal_topics/internal_topics.h"
-#include "protocol/error.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/error.h"
+#include "protocol/kafka/messages.h"
 #include "tests/test.h"
 #include "tests/unit/broker/client_test.h"
 

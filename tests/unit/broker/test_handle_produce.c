@@ -1,7 +1,7 @@
 /* Produce requests of clients. */
 #include "broker/internal_topics/internal_topics.h"
-#include "protocol/error.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/error.h"
+#include "protocol/kafka/messages.h"
 #include "tests/test.h"
 #include "tests/unit/broker/client_test.h"
 

@@ -1,8 +1,8 @@
 /* Tests share groups (KIP-932) with a whole broker in memory: isolation levels, start offsets, a
  * full disk, and random members and crashes whose results are compared with a model. */
 #include "broker/shares/share_coordinator.h"
-#include "protocol/error.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/error.h"
+#include "protocol/kafka/messages.h"
 #include "tests/test.h"
 #include "tests/unit/broker/client_test.h"
 

@@ -3,8 +3,8 @@
  * With transaction version 1 the producer adds partitions to the transaction itself, and keeps its
  * epoch. With version 2 (Produce 12 and later, EndTxn 5) the broker adds them, and each end of a
  * transaction raises the epoch. */
-#include "protocol/error.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/error.h"
+#include "protocol/kafka/messages.h"
 #include "tests/test.h"
 #include "tests/unit/broker/client_test.h"
 

@@ -1,7 +1,7 @@
 /* __consumer_offsets and __transaction_state as clients read them: the contents of the records, the
  * records that changes add, and offsets that never decrease. */
-#include "protocol/error.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/error.h"
+#include "protocol/kafka/messages.h"
 #include "tests/test.h"
 #include "tests/unit/broker/client_test.h"
 

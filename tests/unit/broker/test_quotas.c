@@ -1,7 +1,7 @@
 /* test_quotas.c - AlterClientQuotas and DescribeClientQuotas. */
 #include <math.h>
 
-#include "protocol/error.h"
+#include "protocol/kafka/error.h"
 #include "tests/unit/broker/quota_test.h"
 
 enum { TEXT_SIZE = 2000 };

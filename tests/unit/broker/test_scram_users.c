@@ -1,7 +1,7 @@
 /* test_scram_users.c - DescribeUserScramCredentials and AlterUserScramCredentials. */
 #include "broker/authentication/credentials.h"
-#include "protocol/error.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/error.h"
+#include "protocol/kafka/messages.h"
 #include "tests/test.h"
 #include "tests/unit/broker/client_test.h"
 

@@ -3,7 +3,7 @@
  * have null in place of an array only where clients expect it.
  */
 #include "broker/request/api.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/messages.h"
 #include "tests/test.h"
 #include "tests/unit/broker/client_test.h"
 

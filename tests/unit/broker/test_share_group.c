@@ -16,7 +16,7 @@
 #include <string.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/error.h"
+#include "protocol/kafka/error.h"
 #include "tests/test.h"
 
 static const int64_t second_ns = 1000000000;

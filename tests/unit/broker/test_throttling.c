@@ -1,7 +1,7 @@
 /* test_throttling.c - what happens to clients over their quotas. */
 #include "broker/quotas/quotas.h"
 #include "broker/request/connection.h"
-#include "protocol/error.h"
+#include "protocol/kafka/error.h"
 #include "tests/unit/broker/quota_test.h"
 
 enum { TEN_KIB = 10240 };

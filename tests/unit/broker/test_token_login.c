@@ -4,8 +4,8 @@
 
 #include "broker/request/connection_state.h"
 #include "protocol/base/mem.h"
-#include "protocol/error.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/error.h"
+#include "protocol/kafka/messages.h"
 #include "tests/test.h"
 #include "tests/unit/broker/client_test.h"
 #include "tests/unit/broker/token_test.h"

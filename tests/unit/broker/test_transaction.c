@@ -18,7 +18,7 @@
 #include <string.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/error.h"
+#include "protocol/kafka/error.h"
 #include "tests/test.h"
 
 enum { PARTITIONS_MAX = 8 };

@@ -1,5 +1,5 @@
 /* Record batches: reading, checksums, changes in place, and validation. */
-#include "protocol/batch.h"
+#include "protocol/kafka/batch.h"
 
 #include <errno.h>
 #include <lz4frame.h>
@@ -8,7 +8,7 @@
 #include "protocol/base/crc32c.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/random.h"
-#include "protocol/record.h"
+#include "protocol/kafka/record.h"
 #include "tests/test.h"
 #include "tests/unit/protocol/golden_batches.h"
 

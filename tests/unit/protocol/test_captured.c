@@ -6,7 +6,7 @@
 #include <stdio.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/header.h"
+#include "protocol/kafka/header.h"
 #include "tests/test.h"
 
 enum { LINE_SIZE = 8192, ARENA_LIMIT = 1 << 20, FRAMES_MIN = 200 };

@@ -3,13 +3,13 @@
  * that Apache Kafka's own classes have written (golden.txt), false lengths, and records that are
  * not copied into the output.
  */
-#include "protocol/codec.h"
+#include "protocol/kafka/codec.h"
 
 #include <errno.h>
 #include <stdio.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/messages.h"
+#include "protocol/kafka/messages.h"
 #include "tests/messages.h"
 #include "tests/test.h"
 

@@ -1,6 +1,6 @@
 /* The four codecs: compressing and decompressing, formats of other programs, truncated data, wrong
  * sizes and decompression bombs. */
-#include "protocol/compress.h"
+#include "protocol/kafka/compress.h"
 
 #include <errno.h>
 #include <lz4frame.h>

@@ -1,6 +1,6 @@
 /* Names and properties of some error codes that clients depend on, and the first and last codes of
  * the table. */
-#include "protocol/error.h"
+#include "protocol/kafka/error.h"
 
 #include <string.h>
 

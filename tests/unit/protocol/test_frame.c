@@ -1,6 +1,6 @@
 /* Splitting a stream into frames. The frames must not depend on the parts in which the stream
  * arrives. Also tests which sizes are refused, and when. */
-#include "protocol/frame.h"
+#include "protocol/kafka/frame.h"
 
 #include <errno.h>
 

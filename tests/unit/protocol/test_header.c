@@ -2,7 +2,7 @@
  * Complete frames with headers. The requests were captured from kcat 1.7 with librdkafka 2.0.2. The
  * responses are written by hand.
  */
-#include "protocol/header.h"
+#include "protocol/kafka/header.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /* Varints, reading records, building batches that are byte for byte those of the Java client, and
  * control records. */
-#include "protocol/record.h"
+#include "protocol/kafka/record.h"
 
 #include <errno.h>
 #include <stdio.h>

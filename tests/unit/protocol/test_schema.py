@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Compares protocol/messages.schema and protocol/error.h with Kafka's own definitions, field by field.
+"""Compares protocol/kafka/messages.schema and protocol/kafka/error.h with Kafka's own definitions, field by field.
 
 The definitions (JSON of the Kafka project, and a list of its error codes) are not part of this project.
 They are looked for in ../shared/kafka-messages beside the checkout, or where KAFKA_MESSAGES says; without
@@ -240,14 +240,14 @@ def main():
     if sys.argv[1:2] == ['--draft']:
         print(draft(folder, sys.argv[2]), end='')
         return 0
-    schema = generate.parse((ROOT / 'protocol/messages.schema').read_text(encoding='utf-8'))
+    schema = generate.parse((ROOT / 'protocol/kafka/messages.schema').read_text(encoding='utf-8'))
     comparison = Comparison()
     for message in schema.messages:
         comparison.message(message, load(found(folder, message.name)))
     for api in schema.apis:
         comparison.api(api, load(folder / 'clients' / (api.name + 'Request.json')),
                        load(folder / 'clients' / (api.name + 'Response.json')))
-    ours = error_rows((ROOT / 'protocol/error.h').read_text(encoding='utf-8'))
+    ours = error_rows((ROOT / 'protocol/kafka/error.h').read_text(encoding='utf-8'))
     theirs = list(kafka_error_rows(next(folder.glob('errors-*.tsv'))))
     comparison.same('error.h', 'number of codes', len(ours), len(theirs))
     for row, kafka in zip(ours, theirs):

@@ -1,5 +1,5 @@
 /* Converting ids to text and back: values that were computed by hand, and invalid texts. */
-#include "protocol/uuid.h"
+#include "protocol/kafka/uuid.h"
 
 #include <errno.h>
 

@@ -14,7 +14,7 @@
 #include "processors/sql/live/module.h"
 #include "processors/sql/live/script.h"
 #include "protocol/base/mem.h"
-#include "protocol/record.h"
+#include "protocol/kafka/record.h"
 
 static struct sql_topic *find_topic(struct sql_topics *topics, struct bytes name)
 {

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/record.h"
+#include "protocol/kafka/record.h"
 #include "storage/log.h"
 
 static void hook_space(void *context)

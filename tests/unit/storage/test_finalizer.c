@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/batch.h"
-#include "protocol/record.h"
+#include "protocol/kafka/batch.h"
+#include "protocol/kafka/record.h"
 #include "storage/segment/footer.h"
 #include "storage/storage_internal.h"
 #include "tests/test.h"

@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/record.h"
+#include "protocol/kafka/record.h"
 #include "storage/large_batch.h"
 #include "storage/put_durability.h"
 #include "storage/segment/file_cache.h"

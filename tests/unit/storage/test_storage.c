@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/record.h"
+#include "protocol/kafka/record.h"
 #include "tests/test.h"
 #include "tests/unit/storage/storage_test.h"
 

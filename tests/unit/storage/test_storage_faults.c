@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/batch.h"
+#include "protocol/kafka/batch.h"
 #include "storage/reserve.h"
 #include "tests/test.h"
 #include "tests/unit/storage/storage_test.h"

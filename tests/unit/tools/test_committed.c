@@ -1,7 +1,7 @@
 /* Which batches of a fetch response a reader with read_committed gets. */
 #include <errno.h>
 
-#include "protocol/record.h"
+#include "protocol/kafka/record.h"
 #include "tests/test.h"
 #include "tools/cluster/committed.h"
 

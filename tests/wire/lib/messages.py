@@ -1,4 +1,4 @@
-"""messages.py - Kafka's messages in Python, read from protocol/messages.schema: no message is written by hand here.
+"""messages.py - Kafka's messages in Python, read from protocol/kafka/messages.schema: no message is written by hand here.
 
     apis = Apis()
     frame = apis.request("Metadata", 12, {"Topics": None}, correlation_id=7)
@@ -27,7 +27,7 @@ def _schema():
     spec = importlib.util.spec_from_file_location("generate", ROOT / "tools" / "generators" / "generate.py")
     generate = importlib.util.module_from_spec(spec)
     spec.loader.exec_module(generate)
-    return generate.parse((ROOT / "protocol" / "messages.schema").read_text())
+    return generate.parse((ROOT / "protocol" / "kafka" / "messages.schema").read_text())
 
 
 def has(versions, version):

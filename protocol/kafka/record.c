@@ -9,7 +9,7 @@
  * A builder keeps its records encoded but not compressed. batch_builder_finish compresses them and
  * then writes the header into the space it left at the start.
  */
-#include "protocol/record.h"
+#include "protocol/kafka/record.h"
 
 #include <errno.h>
 #include <string.h>

@@ -1,14 +1,14 @@
 /*
  * topic_partition.h - one partition of a topic, named by the topic's id (Kafka's TopicIdPartition).
  */
-#ifndef PROTOCOL_TOPIC_PARTITION_H
-#define PROTOCOL_TOPIC_PARTITION_H
+#ifndef PROTOCOL_KAFKA_TOPIC_PARTITION_H
+#define PROTOCOL_KAFKA_TOPIC_PARTITION_H
 
 #include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 
-#include "protocol/uuid.h"
+#include "protocol/kafka/uuid.h"
 
 struct topic_partition {
     struct uuid topic_id;

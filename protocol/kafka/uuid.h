@@ -4,8 +4,8 @@
  * The text is base64url without padding, always 22 characters ("kPv2vGN7QMu6IY2vQWNKwA"). In
  * messages an id is sent as its 16 bytes; 16 zeros mean "none".
  */
-#ifndef PROTOCOL_UUID_H
-#define PROTOCOL_UUID_H
+#ifndef PROTOCOL_KAFKA_UUID_H
+#define PROTOCOL_KAFKA_UUID_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -5,8 +5,8 @@
  * -errno. After a retriable error a client repeats its request (in most cases after it has
  * refreshed its metadata).
  */
-#ifndef PROTOCOL_ERROR_H
-#define PROTOCOL_ERROR_H
+#ifndef PROTOCOL_KAFKA_ERROR_H
+#define PROTOCOL_KAFKA_ERROR_H
 
 #include <stdbool.h>
 #include <stdint.h>

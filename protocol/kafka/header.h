@@ -6,10 +6,10 @@
  * always has header v0, because the client does not yet know which versions the broker supports
  * (KIP-511).
  */
-#ifndef PROTOCOL_HEADER_H
-#define PROTOCOL_HEADER_H
+#ifndef PROTOCOL_KAFKA_HEADER_H
+#define PROTOCOL_KAFKA_HEADER_H
 
-#include "protocol/messages.h"
+#include "protocol/kafka/messages.h"
 
 /* Return the version of the header for a version of the API. An API version that is newer than all
  * known ones has the same header as the newest known one. */

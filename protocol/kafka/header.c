@@ -1,5 +1,5 @@
 /* Requests and responses. See header.h. */
-#include "protocol/header.h"
+#include "protocol/kafka/header.h"
 
 #include <errno.h>
 

@@ -10,12 +10,12 @@
  * without reading keys and values. Setting the timestamp updates the checksum without reading the
  * batch a third time.
  */
-#include "protocol/batch.h"
+#include "protocol/kafka/batch.h"
 
 #include <errno.h>
 
 #include "protocol/base/crc32c.h"
-#include "protocol/record.h"
+#include "protocol/kafka/record.h"
 
 static const char *const outcome_texts[BATCH_OUTCOME_COUNT] = {
     [BATCH_OK] = "the batch is valid",

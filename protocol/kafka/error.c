@@ -1,6 +1,6 @@
 /* Names and texts of error codes. See error.h. The codes have no gaps from -1 on, so the row of a
  * code is at index code + 1. */
-#include "protocol/error.h"
+#include "protocol/kafka/error.h"
 
 #include <stddef.h>
 

@@ -18,7 +18,7 @@
  *  - the block is NULL, or has waiting bytes, or is new
  *  - a block never contains bytes after a frame that is larger than PROBE
  */
-#include "protocol/frame.h"
+#include "protocol/kafka/frame.h"
 
 #include <errno.h>
 #include <string.h>

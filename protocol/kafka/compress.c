@@ -25,7 +25,7 @@
  *  - zstd: several frames can follow each other, also skippable ones. Frames from before zstd 1.0
  *    are refused.
  */
-#include "protocol/compress.h"
+#include "protocol/kafka/compress.h"
 
 #include <errno.h>
 #include <lz4frame.h>

@@ -19,8 +19,8 @@
  * A frame has at most `size_max` bytes, which is checked before memory is allocated for it. A frame
  * over 1 MiB gets its memory only as its bytes arrive (at most twice as much as has been received).
  */
-#ifndef PROTOCOL_FRAME_H
-#define PROTOCOL_FRAME_H
+#ifndef PROTOCOL_KAFKA_FRAME_H
+#define PROTOCOL_KAFKA_FRAME_H
 
 #include <stddef.h>
 #include <stdint.h>

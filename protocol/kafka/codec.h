@@ -2,7 +2,7 @@
  * codec.h - decodes Kafka's messages into C structs and encodes them.
  *
  * The structs and the tables that describe them are generated from messages.schema into
- * "protocol/messages.h". The rules of the encoding: KIP-482 (flexible versions, tags) and the
+ * "protocol/kafka/messages.h". The rules of the encoding: KIP-482 (flexible versions, tags) and the
  * protocol guide of Apache Kafka.
  *
  * Members of the structs
@@ -15,8 +15,8 @@
  * defaults when decoding and are left out when encoding. Always start from codec_defaults (or
  * codec_array for elements), because not all defaults are zero, and a zeroed string is null.
  */
-#ifndef PROTOCOL_CODEC_H
-#define PROTOCOL_CODEC_H
+#ifndef PROTOCOL_KAFKA_CODEC_H
+#define PROTOCOL_KAFKA_CODEC_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -25,7 +25,7 @@
 #include "protocol/base/arena.h"
 #include "protocol/base/bytes.h"
 #include "protocol/base/check.h"
-#include "protocol/uuid.h"
+#include "protocol/kafka/uuid.h"
 
 enum { CODEC_STRING_LEN_MAX = 32767 };
 

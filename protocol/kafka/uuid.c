@@ -1,6 +1,6 @@
 /* Ids. See uuid.h. Each character of the text has 6 bits. The last of the 22 characters has only 2
  * bits of the id; its low 4 bits must be zero. */
-#include "protocol/uuid.h"
+#include "protocol/kafka/uuid.h"
 
 #include <errno.h>
 

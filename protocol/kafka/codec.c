@@ -17,7 +17,7 @@
  * Members are read and written with memcpy at their offsets, which avoids aliasing problems. A bool
  * is always stored as 0 or 1.
  */
-#include "protocol/codec.h"
+#include "protocol/kafka/codec.h"
 
 #include <errno.h>
 #include <string.h>

@@ -16,8 +16,8 @@
  * Source: KIP-98. The rules for batches from clients are those of Kafka 4.3, with the differences
  * listed at batch_validate.
  */
-#ifndef PROTOCOL_BATCH_H
-#define PROTOCOL_BATCH_H
+#ifndef PROTOCOL_KAFKA_BATCH_H
+#define PROTOCOL_KAFKA_BATCH_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -25,7 +25,7 @@
 
 #include "protocol/base/bytes.h"
 #include "protocol/base/check.h"
-#include "protocol/compress.h"
+#include "protocol/kafka/compress.h"
 
 enum {
     BATCH_AT_BASE_OFFSET = 0,

@@ -10,8 +10,8 @@
  *
  * Keys, values and headers point into the records' bytes and are valid as long as those are.
  */
-#ifndef PROTOCOL_RECORD_H
-#define PROTOCOL_RECORD_H
+#ifndef PROTOCOL_KAFKA_RECORD_H
+#define PROTOCOL_KAFKA_RECORD_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -20,8 +20,8 @@
 #include "protocol/base/bytes.h"
 #include "protocol/base/check.h"
 #include "protocol/base/varint.h"
-#include "protocol/batch.h"
-#include "protocol/compress.h"
+#include "protocol/kafka/batch.h"
+#include "protocol/kafka/compress.h"
 
 /* ---- reading ------------------------------------------------------------------------------- */
 

@@ -11,8 +11,8 @@
  * Sources: KIP-110 (zstd), KIP-390 (levels), RFC 1952, the LZ4 frame format 1.6, snappy-java's
  * stream format ("xerial").
  */
-#ifndef PROTOCOL_COMPRESS_H
-#define PROTOCOL_COMPRESS_H
+#ifndef PROTOCOL_KAFKA_COMPRESS_H
+#define PROTOCOL_KAFKA_COMPRESS_H
 
 #include <limits.h>
 #include <stdbool.h>
