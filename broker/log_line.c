@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "processors/sql/formats/iso_time.h"
+#include "protocol/formats/iso_time.h"
 #include "protocol/text/terminal.h"
 
 size_t log_line_format(

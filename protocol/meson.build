@@ -13,6 +13,27 @@ protocol_sources = files(
   'base/thread.c',
   'base/tree.c',
   'base/varint.c',
+  'formats/avro/avro_columns.c',
+  'formats/avro/avro_read.c',
+  'formats/avro/avro_schema.c',
+  'formats/avro/avro_write.c',
+  'formats/avro/decimal.c',
+  'formats/iso_time.c',
+  'formats/json/json.c',
+  'formats/json/json_number.c',
+  'formats/json/json_read.c',
+  'formats/json/json_text.c',
+  'formats/json/json_write.c',
+  'formats/json/record_error.c',
+  'formats/output.c',
+  'formats/protobuf/protobuf_builtin.c',
+  'formats/protobuf/protobuf_columns.c',
+  'formats/protobuf/protobuf_read.c',
+  'formats/protobuf/protobuf_schema.c',
+  'formats/protobuf/protobuf_tokens.c',
+  'formats/protobuf/protobuf_types.c',
+  'formats/protobuf/protobuf_write.c',
+  'formats/shortest.c',
   'kafka/batch.c',
   'kafka/codec.c',
   'kafka/compress.c',
@@ -30,10 +51,11 @@ protocol_sources = files(
 )
 
 subdir('base')
+subdir('formats')
 subdir('kafka')
 codec_deps = [dependency('zlib'), dependency('snappy'), dependency('liblz4'), dependency('libzstd')]
 
-protocol_lib = static_library('protocol', protocol_sources, messages, crc32c_tables,
+protocol_lib = static_library('protocol', protocol_sources, messages, crc32c_tables, powers_of_ten,
   include_directories: root_include, dependencies: codec_deps, c_args: coverage_args)
 protocol_dep = declare_dependency(link_with: protocol_lib, include_directories: root_include,
   sources: messages[0])

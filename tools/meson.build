@@ -36,7 +36,8 @@ tools_millrace_main = files('acls.c', 'fatal_signal.c', 'millrace.c', 'process_q
 
 # What the client commands do without librdkafka, so that unit tests can do without it too.
 tools_text_lib = static_library('tools_text',
-  'client/input.c', 'client/json_text.c', 'client/line.c', 'client/record.c', 'client/record_format.c',
+  'client/input.c', 'client/line.c', 'client/record.c',
+  'client/record_format.c',
   'client/text.c', 'console/guard.c', 'console/history.c', 'console/position.c', 'console/post_body.c',
   'console/url.c', 'console/value.c', 'mirror/copy_map.c', 'bench/latency.c',
   dependencies: [protocol_dep, jansson_dep])

@@ -7,8 +7,8 @@
 #include <openssl/err.h>
 #include <openssl/param_build.h>
 
-#include "processors/sql/formats/json_read.h"
 #include "protocol/base/mem.h"
+#include "protocol/formats/json/json_read.h"
 #include "protocol/text/base64.h"
 
 enum {

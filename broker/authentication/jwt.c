@@ -14,8 +14,8 @@
 #include <openssl/err.h>
 #include <openssl/rsa.h>
 
-#include "processors/sql/formats/json_read.h"
 #include "protocol/base/mem.h"
+#include "protocol/formats/json/json_read.h"
 #include "protocol/text/base64.h"
 #include "protocol/text/c_locale.h"
 

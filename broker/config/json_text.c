@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "processors/sql/formats/json.h"
+#include "protocol/formats/json/json.h"
 #include "protocol/text/c_locale.h"
 
 #define NUL_ESCAPE "\\u0000"

@@ -6,8 +6,8 @@
 
 #include "broker/sql/lists.h"
 #include "processors/sql/adhoc/page.h"
-#include "processors/sql/formats/json.h"
 #include "protocol/base/mem.h"
+#include "protocol/formats/json/json.h"
 #include "protocol/text/c_locale.h"
 
 static void free_cursor(struct cursor *cursor)

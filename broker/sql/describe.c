@@ -4,9 +4,9 @@
 #include "broker/sql/operation.h"
 #include "broker/sql/replace.h"
 #include "processors/sql/explain.h"
-#include "processors/sql/formats/json.h"
 #include "processors/sql/language/parse.h"
 #include "protocol/base/mem.h"
+#include "protocol/formats/json/json.h"
 #include "protocol/text/url_passwords.h"
 
 /* Respond with rows and a message for people. */

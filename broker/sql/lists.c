@@ -4,9 +4,9 @@
 
 #include "broker/sql/lists.h"
 #include "processors/listing.h"
-#include "processors/sql/formats/json.h"
 #include "processors/sql/language/words.h"
 #include "protocol/base/mem.h"
+#include "protocol/formats/json/json.h"
 #include "protocol/text/url_passwords.h"
 
 /* Append a member with a text; NULL is written as null. */

@@ -7,8 +7,8 @@
 #include "broker/request/committed_offset.h"
 #include "broker/request/group_partition.h"
 #include "broker/sql/lists.h"
-#include "processors/sql/formats/json.h"
 #include "protocol/base/mem.h"
+#include "protocol/formats/json/json.h"
 
 /* ---- committed offsets ----------------------------------------------------------------------- */
 

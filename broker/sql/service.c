@@ -6,10 +6,10 @@
 
 #include "broker/sql/follow.h"
 #include "broker/sql/lists.h"
-#include "processors/sql/formats/json.h"
 #include "processors/sql/language/parse.h"
 #include "processors/sql/live/declare.h"
 #include "protocol/base/mem.h"
+#include "protocol/formats/json/json.h"
 
 /* ---- responses ------------------------------------------------------------------------------- */
 

@@ -6,12 +6,12 @@
 #include "processors/listing.h"
 #include "processors/sql/adhoc/infer.h"
 #include "processors/sql/adhoc/registered.h"
-#include "processors/sql/formats/json.h"
 #include "processors/sql/language/names.h"
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/words.h"
 #include "processors/sql/live/module.h"
 #include "protocol/base/mem.h"
+#include "protocol/formats/json/json.h"
 #include "protocol/text/c_locale.h"
 
 static char *copy_text(struct bytes text)

@@ -6,9 +6,9 @@
 #include <stdio.h>
 
 #include "processors/sql/adhoc/rows.h"
-#include "processors/sql/formats/json.h"
 #include "processors/sql/language/parse.h"
 #include "processors/sql/live/parts.h"
+#include "protocol/formats/json/json.h"
 
 const char sql_explain_columns[] = "[{\"name\":\"step\",\"type\":\"VARCHAR\"}]";
 

@@ -200,7 +200,7 @@ unit_tests = {
   'tools/copy_map': [tools_text_dep],
   'tools/history': [tools_text_dep, threads_dep],
   'tools/input': [tools_text_dep],
-  'tools/json_text': [tools_text_dep],
+  'tools/json_text': [protocol_dep],
   'tools/line': [tools_text_dep],
   'tools/outbox': [protocol_dep],
   'tools/snapshot': [protocol_dep, xxhash_dep],

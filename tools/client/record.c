@@ -13,8 +13,8 @@
 #include <stdarg.h>
 
 #include "protocol/base/mem.h"
+#include "protocol/formats/json/json_text.h"
 #include "protocol/text/base64.h"
-#include "tools/client/json_text.h"
 #include "tools/client/text.h"
 #include "tools/client/when.h"
 

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "processors/sql/formats/json.h"
 #include "protocol/base/mem.h"
+#include "protocol/formats/json/json.h"
 #include "tools/client/sql.h"
 #include "tools/control.h"
 

@@ -3,8 +3,8 @@
 
 #include <errno.h>
 
-#include "processors/sql/formats/json.h"
 #include "protocol/base/mem.h"
+#include "protocol/formats/json/json.h"
 #include "protocol/kafka/record.h"
 #include "tools/client/message.h"
 

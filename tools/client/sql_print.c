@@ -1,8 +1,8 @@
 /* sql_print.c - prints rows as a table, as JSON lines, as CSV or into a workbook. See sql.h. */
 #include <stdio.h>
 
-#include "processors/sql/formats/json.h"
 #include "protocol/base/mem.h"
+#include "protocol/formats/json/json.h"
 #include "protocol/text/terminal.h"
 #include "tools/client/sql.h"
 #include "tools/table.h"

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Writes powers_of_ten.h for processors/sql/formats/shortest.c: the first 128 bits of the powers of ten.
+"""Writes powers_of_ten.h for protocol/formats/shortest.c: the first 128 bits of the powers of ten.
 
 usage: powers_of_ten.py OUTPUT
 """

@@ -6,10 +6,10 @@
 #include <stdio.h>
 
 #include "processors/sql/adhoc/shape.h"
-#include "processors/sql/formats/json.h"
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/words.h"
 #include "processors/sql/rows/reader.h"
+#include "protocol/formats/json/json.h"
 #include "protocol/text/c_locale.h"
 
 /* What is known of a file while it is read for the first time. */

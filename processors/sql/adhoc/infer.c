@@ -5,11 +5,11 @@
 
 #include "processors/sql/adhoc/rows.h"
 #include "processors/sql/adhoc/shape.h"
-#include "processors/sql/formats/json.h"
 #include "processors/sql/formats/registry.h"
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/words.h"
 #include "protocol/base/mem.h"
+#include "protocol/formats/json/json.h"
 #include "protocol/text/c_locale.h"
 
 /* Return a relation whose only declared column is the value of the records. */

@@ -1,8 +1,8 @@
 /* page.c - see page.h. */
 #include "processors/sql/adhoc/page.h"
 
-#include "processors/sql/formats/json.h"
 #include "processors/sql/language/eval.h"
+#include "protocol/formats/json/json.h"
 
 void sql_page_columns(struct out *out, const struct sql_column *columns, size_t count)
 {

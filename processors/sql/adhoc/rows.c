@@ -6,8 +6,8 @@
 #include <xxhash.h>
 
 #include "processors/sql/adhoc/file.h"
-#include "processors/sql/formats/json.h"
 #include "protocol/base/mem.h"
+#include "protocol/formats/json/json.h"
 #include "protocol/text/c_locale.h"
 
 enum {

@@ -1,9 +1,9 @@
 /* shape.c - see shape.h. */
 #include "processors/sql/adhoc/shape.h"
 
-#include "processors/sql/formats/json.h"
 #include "processors/sql/language/eval.h"
 #include "processors/sql/language/parse.h"
+#include "protocol/formats/json/json.h"
 
 enum { FIELDS_MAX = 1000, DEPTH_MAX = 8 };
 

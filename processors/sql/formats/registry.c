@@ -14,13 +14,13 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "processors/sql/formats/avro.h"
-#include "processors/sql/formats/json.h"
-#include "processors/sql/formats/json_read.h"
-#include "processors/sql/formats/protobuf.h"
 #include "protocol/base/arena.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/tree.h"
+#include "protocol/formats/avro/avro.h"
+#include "protocol/formats/json/json.h"
+#include "protocol/formats/json/json_read.h"
+#include "protocol/formats/protobuf/protobuf.h"
 #include "storage/platform/clock.h"
 #include "storage/platform/http_client.h"
 

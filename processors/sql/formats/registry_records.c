@@ -2,11 +2,11 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "processors/sql/formats/avro.h"
-#include "processors/sql/formats/output.h"
-#include "processors/sql/formats/protobuf.h"
 #include "processors/sql/formats/registry.h"
 #include "protocol/base/varint.h"
+#include "protocol/formats/avro/avro.h"
+#include "protocol/formats/output.h"
+#include "protocol/formats/protobuf/protobuf.h"
 
 enum { FRAME_SIZE = 5 };
 

@@ -1,6 +1,6 @@
 /* calendar.c - dates and times in UTC, in the calendar of ISO 8601. See eval.h. */
-#include "processors/sql/formats/iso_time.h"
 #include "processors/sql/language/eval.h"
+#include "protocol/formats/iso_time.h"
 
 struct sql_date sql_date_of(int64_t time_ms)
 {

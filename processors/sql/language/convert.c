@@ -3,11 +3,11 @@
 #include <math.h>
 #include <stdlib.h>
 
-#include "processors/sql/formats/json.h"
-#include "processors/sql/formats/json_read.h"
 #include "processors/sql/language/eval.h"
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/words.h"
+#include "protocol/formats/json/json.h"
+#include "protocol/formats/json/json_read.h"
 #include "protocol/text/base64.h"
 #include "protocol/text/c_locale.h"
 

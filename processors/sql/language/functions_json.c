@@ -1,6 +1,6 @@
 /* functions_json.c - functions of arrays, maps, structs and JSON texts. See eval.h. */
-#include "processors/sql/formats/json.h"
 #include "processors/sql/language/eval.h"
+#include "protocol/formats/json/json.h"
 
 /* Find a member of an object, or an element of an array. Indexes begin with `first`; negative ones
  * count from the end. Returns null if there is none. */

@@ -2,8 +2,8 @@
 #include <locale.h>
 #include <wctype.h>
 
-#include "processors/sql/formats/json.h"
 #include "processors/sql/language/eval.h"
+#include "protocol/formats/json/json.h"
 
 /* ---- UTF-8 ----------------------------------------------------------------------------------- */
 

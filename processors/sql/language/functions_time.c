@@ -1,9 +1,9 @@
 /* functions_time.c - functions of times. All of them work in UTC. See eval.h. */
 #include <stdio.h>
 
-#include "processors/sql/formats/iso_time.h"
 #include "processors/sql/language/eval.h"
 #include "processors/sql/language/words.h"
+#include "protocol/formats/iso_time.h"
 #include "protocol/text/c_locale.h"
 
 enum unit {

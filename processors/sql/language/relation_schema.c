@@ -7,12 +7,12 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "processors/sql/formats/avro.h"
-#include "processors/sql/formats/protobuf.h"
 #include "processors/sql/formats/registry.h"
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/relation.h"
 #include "protocol/base/mem.h"
+#include "protocol/formats/avro/avro.h"
+#include "protocol/formats/protobuf/protobuf.h"
 
 enum { REASON_SIZE = 200 };
 

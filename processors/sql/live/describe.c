@@ -1,7 +1,7 @@
 /* describe.c - see describe.h. */
 #include "processors/sql/live/describe.h"
 
-#include "processors/sql/formats/json.h"
+#include "protocol/formats/json/json.h"
 
 const char sql_describe_columns[] = "[{\"name\":\"name\",\"type\":\"VARCHAR\"},"
                                     "{\"name\":\"type\",\"type\":\"VARCHAR\"},"

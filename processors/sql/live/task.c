@@ -5,10 +5,10 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "processors/sql/formats/json.h"
 #include "processors/sql/live/shape.h"
 #include "processors/sql/rows/writer.h"
 #include "protocol/base/mem.h"
+#include "protocol/formats/json/json.h"
 
 /* ---- instances ------------------------------------------------------------------------------- */
 

@@ -10,9 +10,9 @@
 
 #include <math.h>
 
-#include "processors/sql/formats/json.h"
 #include "processors/sql/language/parse.h"
 #include "processors/sql/rows/writer.h"
+#include "protocol/formats/json/json.h"
 
 struct sql_aggregates sql_aggregates_of(struct arena *arena, const struct sql_query *query)
 {

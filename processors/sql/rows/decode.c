@@ -5,9 +5,9 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "processors/sql/formats/avro.h"
-#include "processors/sql/formats/protobuf.h"
 #include "processors/sql/formats/registry.h"
+#include "protocol/formats/avro/avro.h"
+#include "protocol/formats/protobuf/protobuf.h"
 
 PRINTF_LIKE(3, 4)
 static int misfit(char *error, size_t size, const char *format, ...)

@@ -5,14 +5,14 @@
 #include <math.h>
 #include <stdio.h>
 
-#include "processors/sql/formats/avro.h"
-#include "processors/sql/formats/json.h"
-#include "processors/sql/formats/protobuf.h"
 #include "processors/sql/formats/registry.h"
 #include "processors/sql/language/words.h"
 #include "processors/sql/rows/writer.h"
 #include "processors/sql/rows/written.h"
 #include "protocol/base/mem.h"
+#include "protocol/formats/avro/avro.h"
+#include "protocol/formats/json/json.h"
+#include "protocol/formats/protobuf/protobuf.h"
 
 enum {
     NO_COLUMN = -1,

@@ -11,8 +11,8 @@
 #include <emmintrin.h>
 #endif
 
-#include "processors/sql/formats/json.h"
 #include "protocol/base/mem.h"
+#include "protocol/formats/json/json.h"
 
 enum {
     PADDING = 64,

@@ -5,10 +5,10 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "processors/sql/formats/json.h"
 #include "processors/sql/formats/registry.h"
 #include "processors/sql/rows/decode.h"
 #include "protocol/base/mem.h"
+#include "protocol/formats/json/json.h"
 
 void sql_reader_init(
     struct sql_reader *reader, const struct sql_relation *relation, const bool *used)

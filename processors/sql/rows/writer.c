@@ -9,7 +9,7 @@
 
 #include <math.h>
 
-#include "processors/sql/formats/json.h"
+#include "protocol/formats/json/json.h"
 
 bool sql_write_key(struct out *out, const struct sql_column *columns,
     const struct sql_value *values, size_t count, bool json)

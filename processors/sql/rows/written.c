@@ -4,10 +4,10 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "processors/sql/formats/avro.h"
-#include "processors/sql/formats/protobuf.h"
 #include "processors/sql/language/parse.h"
 #include "protocol/base/mem.h"
+#include "protocol/formats/avro/avro.h"
+#include "protocol/formats/protobuf/protobuf.h"
 
 const struct protobuf_message *sql_schema_message(
     const struct sql_relation *relation, const struct registry_schema *schema)

@@ -1,8 +1,8 @@
 /* The reader of JSON objects, compared with one that has no remembered heads and no fast cases. */
-#include "processors/sql/formats/json.h"
 #include "processors/sql/rows/members.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/random.h"
+#include "protocol/formats/json/json.h"
 #include "tests/test.h"
 
 #define LONG_NAME "a_name_that_is_longer_than_the_longest_head_that_is_remembered"

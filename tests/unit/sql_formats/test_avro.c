@@ -1,11 +1,11 @@
 /* Avro: schemas, and records in both directions. */
-#include "processors/sql/formats/avro.h"
+#include "protocol/formats/avro/avro.h"
 
 #include <errno.h>
 
-#include "processors/sql/formats/avro_schema.h"
-#include "processors/sql/formats/json_write.h"
 #include "protocol/base/random.h"
+#include "protocol/formats/avro/avro_schema.h"
+#include "protocol/formats/json/json_write.h"
 #include "tests/unit/sql_formats/formats_test.h"
 
 static struct avro_schema *parse(const char *json)

@@ -2,11 +2,11 @@
 #include <errno.h>
 #include <math.h>
 
-#include "processors/sql/formats/decimal.h"
-#include "processors/sql/formats/iso_time.h"
-#include "processors/sql/formats/json_read.h"
-#include "processors/sql/formats/json_write.h"
 #include "protocol/base/random.h"
+#include "protocol/formats/avro/decimal.h"
+#include "protocol/formats/iso_time.h"
+#include "protocol/formats/json/json_read.h"
+#include "protocol/formats/json/json_write.h"
 #include "tests/unit/sql_formats/formats_test.h"
 
 TEST(json_values, writes_the_shortest_numbers)

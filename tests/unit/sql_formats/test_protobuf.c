@@ -1,11 +1,11 @@
 /* Protobuf: schemas, and messages in both directions. */
-#include "processors/sql/formats/protobuf.h"
+#include "protocol/formats/protobuf/protobuf.h"
 
 #include <errno.h>
 
-#include "processors/sql/formats/json_write.h"
-#include "processors/sql/formats/protobuf_schema.h"
 #include "protocol/base/random.h"
+#include "protocol/formats/json/json_write.h"
+#include "protocol/formats/protobuf/protobuf_schema.h"
 #include "tests/unit/sql_formats/formats_test.h"
 
 static struct protobuf_schema *parse(const char *text)

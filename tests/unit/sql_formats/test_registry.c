@@ -3,7 +3,7 @@
 
 #include <errno.h>
 
-#include "processors/sql/formats/protobuf.h"
+#include "protocol/formats/protobuf/protobuf.h"
 #include "tests/unit/sql_formats/fake_registry.h"
 #include "tests/unit/sql_formats/formats_test.h"
 

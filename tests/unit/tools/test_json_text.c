@@ -1,5 +1,5 @@
 /* test_json_text.c - validating JSON, and finding its parts without changing their bytes. */
-#include "tools/client/json_text.h"
+#include "protocol/formats/json/json_text.h"
 
 #include <jansson.h>
 

@@ -1,0 +1,66 @@
+/*
+ * avro.h - converts records between Avro's binary encoding and JSON (Avro specification 1.12).
+ *
+ * | Avro | JSON | SQL |
+ * |---|---|---|
+ * | int, long | integer | BIGINT |
+ * | float, double | the shortest number that reads back the same; "NaN", "Infinity" | DOUBLE |
+ * | bytes, fixed | string in base64 | BYTES |
+ * | string, enum, uuid | string | VARCHAR |
+ * | decimal | number with all digits: 12.50 | DECIMAL(p,s), above 18 digits VARCHAR |
+ * | timestamp-*, local-timestamp-*, date | "2026-01-31T10:00:00.123Z" | TIMESTAMP |
+ * | time-millis, time-micros | "10:00:00.123" | VARCHAR |
+ * | record, map, array | object, object, array | STRUCT, MAP, ARRAY |
+ * | union | the value of its branch | of null and one type: that type |
+ *
+ * When JSON is converted to Avro, numbers may also be strings. A time may have more or fewer digits
+ * than above, another offset than Z, or may be a number of milliseconds since 1970. A field that is
+ * missing gets its default, or null if its type allows null. In a union the first branch that suits
+ * the value best is chosen.
+ *
+ * A schema never changes, so several threads may use it.
+ */
+#ifndef PROTOCOL_FORMATS_AVRO_AVRO_H
+#define PROTOCOL_FORMATS_AVRO_AVRO_H
+
+#include <stdbool.h>
+
+#include "protocol/base/bytes.h"
+
+struct avro_schema;
+
+/* Read a schema. `references` are schemas whose named types it uses; each may use the types of
+ * those before it. Returns 0; -EINVAL with a message in `error`; -ENOMEM. */
+int avro_schema_parse(struct bytes json, const struct bytes *references, size_t reference_count,
+    struct avro_schema **ret, char *error, size_t error_size) MUST_CHECK;
+/* Accepts NULL. */
+void avro_schema_free(struct avro_schema *schema);
+
+/* Append a record as JSON. Returns 0; -EBADMSG if the data does not fit the schema, has bytes left
+ * over or exceeds a limit (output.h); -ENOMEM. After an error `json` has its old length. */
+int avro_to_json(const struct avro_schema *schema, struct bytes data, struct out *json) MUST_CHECK;
+/* The same for the fields with wanted[i] only; NULL: all. */
+int avro_fields_to_json(const struct avro_schema *schema, struct bytes data, const bool *wanted,
+    struct out *json) MUST_CHECK;
+/* Return what `wants` returns for each field of the record, or NULL if the schema is none. The
+ * caller frees it with mem_free. */
+bool *avro_wanted(const struct avro_schema *schema, bool (*wants)(void *context, struct bytes name),
+    void *context);
+/* Append the default values of the record's fields as members of a JSON object, each with a comma
+ * after it: "a":1,"b":null, - Returns 0 or -ENOMEM. */
+int avro_defaults_to_json(const struct avro_schema *schema, struct out *json) MUST_CHECK;
+/* Return the name of a field that a record must have, but for which `has` returns false; null if
+ * there is none. */
+struct bytes avro_missing(
+    const struct avro_schema *schema, bool (*has)(void *context, struct bytes name), void *context);
+/* Append a record in binary. Returns 0; -EINVAL with a message in `error` that names the field;
+ * -ENOMEM. After an error `data` has its old length. */
+int avro_from_json(const struct avro_schema *schema, struct bytes json, struct out *data,
+    char *error, size_t error_size) MUST_CHECK;
+
+/* Append the fields as SQL columns: "id" BIGINT, "tags" ARRAY<VARCHAR>. A type that contains itself
+ * is VARCHAR there, and its value JSON; so is a union of types that differ. Appends nothing if the
+ * schema is no record. */
+void avro_columns(const struct avro_schema *schema, struct out *text);
+
+#endif

@@ -1,0 +1,106 @@
+/* Describes an Avro schema as SQL columns. See avro.h. */
+#include "protocol/formats/avro/avro_schema.h"
+#include "protocol/formats/columns.h"
+
+static void write_type(struct columns *columns, const struct avro_type *type);
+
+static void write_struct(struct columns *columns, const struct avro_type *type)
+{
+    out_text(columns->text, "STRUCT<");
+    for (size_t i = 0; i < type->count; i++) {
+        columns_name(columns, type->fields[i].name, i);
+        write_type(columns, type->fields[i].type);
+    }
+    out_text(columns->text, ">");
+}
+
+/* Write a type that contains others. */
+static void write_nested(struct columns *columns, const struct avro_type *type)
+{
+    struct columns_type place;
+    if (type->count == 0 || !columns_enter(columns, &place, type)) {
+        out_text(columns->text, "VARCHAR");
+        return;
+    }
+    if (type->kind == AVRO_RECORD) {
+        write_struct(columns, type);
+    } else {
+        out_text(columns->text, type->kind == AVRO_MAP ? "MAP<VARCHAR," : "ARRAY<");
+        write_type(columns, type->fields[0].type);
+        out_text(columns->text, ">");
+    }
+    columns_leave(columns, &place);
+}
+
+/* Write the type of a union: that of its branches, apart from null, if they have the same one. */
+static void write_union(struct columns *columns, const struct avro_type *type)
+{
+    struct out *text = columns->text;
+    size_t from = text->len, len = 0;
+    for (size_t i = 0; i < type->count; i++) {
+        size_t at = text->len;
+        if (type->fields[i].type->kind == AVRO_NULL)
+            continue;
+        write_type(columns, type->fields[i].type);
+        if (!len) {
+            len = text->len - from;
+            continue;
+        }
+        bool same = bytes_equal(
+            bytes_of(text->data + from, len), bytes_of(text->data + at, text->len - at));
+        text->len = same ? at : from;
+        if (!same) {
+            len = 0;
+            break;
+        }
+    }
+    if (!len)
+        out_text(text, "VARCHAR");
+}
+
+static void write_type(struct columns *columns, const struct avro_type *type)
+{
+    struct out *text = columns->text;
+    if (type->logical == AVRO_DECIMAL) {
+        if (type->precision > COLUMNS_DECIMAL_DIGITS_MAX)
+            out_text(text, "VARCHAR");
+        else
+            out_printf(text, "DECIMAL(%d,%d)", type->precision, type->scale);
+        return;
+    }
+    switch (type->kind) {
+    case AVRO_BOOLEAN: out_text(text, "BOOLEAN"); break;
+    case AVRO_INT:
+    case AVRO_LONG:
+        if (type->logical == AVRO_PLAIN)
+            out_text(text, "BIGINT");
+        else
+            out_text(text, type->logical == AVRO_TIME ? "VARCHAR" : "TIMESTAMP");
+        break;
+    case AVRO_FLOAT:
+    case AVRO_DOUBLE: out_text(text, "DOUBLE"); break;
+    case AVRO_BYTES:
+    case AVRO_FIXED: out_text(text, type->logical == AVRO_UUID ? "VARCHAR" : "BYTES"); break;
+    case AVRO_NULL:
+    case AVRO_STRING:
+    case AVRO_ENUM: out_text(text, "VARCHAR"); break;
+    case AVRO_RECORD:
+    case AVRO_ARRAY:
+    case AVRO_MAP: write_nested(columns, type); break;
+    case AVRO_UNION: write_union(columns, type); break;
+    }
+}
+
+void avro_columns(const struct avro_schema *schema, struct out *text)
+{
+    const struct avro_type *type = avro_record(schema);
+    struct columns columns = { .text = text, .len_max = text->len + COLUMNS_LEN_MAX };
+    struct columns_type place;
+    if (!type || !columns_enter(&columns, &place, type))
+        return;
+    for (size_t i = 0; i < type->count; i++) {
+        columns_name(&columns, type->fields[i].name, i);
+        write_type(&columns, type->fields[i].type);
+    }
+    columns_leave(&columns, &place);
+}

@@ -1,0 +1,92 @@
+/* avro_schema.h - the types of an Avro schema, for the files avro_*.c. */
+#ifndef PROTOCOL_FORMATS_AVRO_AVRO_SCHEMA_H
+#define PROTOCOL_FORMATS_AVRO_AVRO_SCHEMA_H
+
+#include "protocol/base/arena.h"
+#include "protocol/base/tree.h"
+#include "protocol/formats/avro/avro.h"
+#include "protocol/formats/json/json_read.h"
+
+enum avro_kind {
+    AVRO_NULL,
+    AVRO_BOOLEAN,
+    AVRO_INT,
+    AVRO_LONG,
+    AVRO_FLOAT,
+    AVRO_DOUBLE,
+    AVRO_BYTES,
+    AVRO_STRING,
+    AVRO_RECORD,
+    AVRO_ENUM,
+    AVRO_ARRAY,
+    AVRO_MAP,
+    AVRO_UNION,
+    AVRO_FIXED,
+};
+
+enum avro_logical {
+    AVRO_PLAIN,
+    AVRO_DECIMAL,   /* bytes, fixed */
+    AVRO_UUID,      /* fixed; as a string it is plain */
+    AVRO_DATE,      /* int */
+    AVRO_TIME,      /* int, long */
+    AVRO_TIMESTAMP, /* long */
+};
+
+struct avro_type;
+
+/* A field of a record, a branch of a union, or the items of an array or a map. */
+struct avro_field {
+    struct bytes name;
+    struct bytes key; /* a field's name as JSON, with a colon */
+    struct avro_type *type;
+    const struct json_value *default_json; /* valid only while the schema is read */
+    struct bytes default_data; /* its encoding; null if there is none or it does not fit the type */
+};
+
+struct avro_type {
+    enum avro_kind kind;
+    enum avro_logical logical;
+    int64_t unit;         /* times: units in a second */
+    int precision, scale; /* decimals */
+    size_t size;          /* fixed: bytes */
+    size_t count;         /* fields, branches, or 1 for items */
+    struct avro_field *fields;
+    struct bytes *symbols;   /* enum: `count` names */
+    struct bytes name;       /* record, enum, fixed: the full name */
+    struct tree_node node;   /* in struct avro_parser.names */
+    struct avro_type *older; /* the record that was created before this one */
+};
+
+struct avro_schema {
+    struct arena arena;
+    struct avro_type *root;
+    struct avro_type *newest; /* record; the others follow by `older` */
+};
+
+/* Return the branch of a union that is null, or -1. */
+static inline int avro_null_branch(const struct avro_type *type)
+{
+    for (size_t i = 0; type->kind == AVRO_UNION && i < type->count; i++) {
+        if (type->fields[i].type->kind == AVRO_NULL)
+            return (int)i;
+    }
+    return -1;
+}
+
+/* Return the record that the values of a schema are, apart from null; or NULL. */
+static inline const struct avro_type *avro_record(const struct avro_schema *schema)
+{
+    const struct avro_type *type = schema->root;
+    if (type->kind == AVRO_UNION && type->count == 2 && avro_null_branch(type) >= 0)
+        type = type->fields[1 - avro_null_branch(type)].type;
+    return type->kind == AVRO_RECORD ? type : NULL;
+}
+
+/* Encode a default value, which has another form than in records: bytes are a string of characters
+ * up to U+00FF, times are numbers, and a union is its first branch. Returns 0, -EINVAL or
+ * -ENOMEM. */
+int avro_encode_default(
+    const struct avro_type *type, const struct json_value *value, struct out *data) MUST_CHECK;
+
+#endif

@@ -1,0 +1,39 @@
+/*
+ * json_write.h - appends JSON values to an output (output.h). The caller writes commas, colons and
+ * brackets.
+ */
+#ifndef PROTOCOL_FORMATS_JSON_JSON_WRITE_H
+#define PROTOCOL_FORMATS_JSON_JSON_WRITE_H
+
+#include "protocol/formats/output.h"
+
+bool json_add_bool(struct output *json, bool value);
+bool json_add_int(struct output *json, int64_t value);
+bool json_add_uint(struct output *json, uint64_t value);
+/* Append the shortest text that reads back as the same number; for a number that JSON does not
+ * have, one of the strings "NaN", "Infinity" and "-Infinity". */
+bool json_add_double(struct output *json, double value);
+bool json_add_float(struct output *json, float value);
+/* Append a string. Returns false also if `text` is not valid UTF-8. */
+bool json_add_string(struct output *json, struct bytes text);
+/* Append bytes as a string in base64. */
+bool json_add_base64(struct output *json, struct bytes bytes);
+/* Append a time, in milliseconds since 1970, as a string in ISO 8601; see iso_time.h. */
+bool json_add_time(struct output *json, int64_t ms);
+static inline bool json_add_null(struct output *json)
+{
+    return output_bytes(json, bytes_of("null", 4));
+}
+
+/* End an array or an object after whose items commas were written: replace the last comma by `c`,
+ * or append `c` if there is no item. */
+static inline bool json_close(struct output *json, char c)
+{
+    struct out *out = json->out;
+    if (out->data[out->len - 1] != ',')
+        return output_byte(json, (uint8_t)c);
+    out->data[out->len - 1] = (uint8_t)c;
+    return true;
+}
+
+#endif

@@ -1,0 +1,69 @@
+/* Messages about JSON that does not fit a schema. See record_error.h. */
+#include "protocol/formats/json/record_error.h"
+
+#include <errno.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+enum { SHOWN_VALUE_MAX = 40, SHOWN_NAME_MAX = 100, SHOWN_PLACES_MAX = 8 };
+
+/* Append to the text as far as it has room. */
+static PRINTF_LIKE(3, 4) void append(
+    const struct record_error *error, size_t *len, const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    int more =
+        *len < error->size ? vsnprintf(error->text + *len, error->size - *len, format, args) : 0;
+    va_end(args);
+    *len += more > 0 ? (size_t)more : 0;
+}
+
+/* Return the length of a text that is cut to at most `max` bytes, not inside of a character. */
+static int cut(struct bytes text, size_t max)
+{
+    size_t len = text.len < max ? text.len : max;
+    while (len < text.len && len > 0 && (text.data[len] & 0xc0) == 0x80)
+        len--;
+    return (int)len;
+}
+
+/* Begin the text with the place. Returns its length. */
+static size_t begin(const struct record_error *error)
+{
+    const struct record_place *places[SHOWN_PLACES_MAX];
+    size_t count = 0, len = 0;
+    for (const struct record_place *place = error->place; place && count < SHOWN_PLACES_MAX;
+         place = place->parent)
+        places[count++] = place;
+    append(error, &len, count ? "the field '" : "the record ");
+    while (count-- > 0)
+        append(error, &len, "%.*s%s", cut(places[count]->name, SHOWN_NAME_MAX),
+            (const char *)places[count]->name.data, count ? "." : "' ");
+    return len;
+}
+
+int record_error_set(struct record_error *error, const char *problem)
+{
+    size_t len = begin(error);
+    append(error, &len, "%s", problem);
+    return -EINVAL;
+}
+
+int record_error_expected(
+    struct record_error *error, const char *expected, const struct json_value *value)
+{
+    size_t len = begin(error);
+    const char *quote = value->kind == JSON_IS_STRING ? "\"" : "";
+    int shown = cut(value->text, SHOWN_VALUE_MAX);
+    append(error, &len, "must be %s, not %s%.*s%s%s", expected, quote, shown,
+        (const char *)value->text.data, (size_t)shown < value->text.len ? "..." : "", quote);
+    return -EINVAL;
+}
+
+int record_error_unknown(struct record_error *error, struct bytes name)
+{
+    struct record_place place = { error->place, name };
+    struct record_error inner = { error->text, error->size, &place };
+    return record_error_set(&inner, "is not in the schema");
+}

@@ -1,0 +1,452 @@
+/*
+ * Converts Protobuf's binary encoding to JSON. See protobuf.h.
+ *
+ * The fields of a message can come in any order, those of a list with others between them, and a
+ * field that is no list more than once. So a message is read twice. The first pass marks where its
+ * fields are, the second one writes them in the order of the schema:
+ *
+ *     marks:   | field 0 | field 1 | oneof 1 | place | place | place | ...
+ *                first,last  of each field     at,next
+ *
+ * The marks of a message are removed after it. As an embedded message is skipped at once in the
+ * first pass, the time is linear in the data on each level. For usual messages there is room in
+ * struct protobuf_reader, so that nothing is allocated.
+ *
+ * A message that is given in several parts means the same as one with all parts together.
+ */
+#include <errno.h>
+
+#include "protocol/base/mem.h"
+#include "protocol/base/varint.h"
+#include "protocol/formats/json/json_write.h"
+#include "protocol/formats/protobuf/protobuf_schema.h"
+
+enum { FIRST_MARKS = 512 };
+
+/* Three uses: the first and the last place of a field; the field of a oneof that is set, as its
+ * slot + 1; or a place: the offset of a tag in the data, and the next place of the same field. */
+struct mark {
+    uint32_t at, next;
+};
+
+struct protobuf_reader {
+    const uint8_t *data;
+    size_t len;
+    struct output json;
+    struct mark *marks; /* the first one is not used: 0 means none */
+    uint32_t count, capacity;
+    int depth;
+    struct mark first_marks[FIRST_MARKS];
+};
+
+static bool write_message(struct protobuf_reader *reader, const struct protobuf_message *message,
+    uint32_t place, bool all_places);
+
+/* Return the index of `count` new marks, which are zeroed; 0 if memory runs out. */
+static uint32_t add_marks(struct protobuf_reader *reader, uint32_t count)
+{
+    uint32_t from = reader->count;
+    if (count > reader->capacity - reader->count) {
+        uint32_t capacity = (reader->capacity + count) * 2;
+        bool first = reader->marks == reader->first_marks;
+        struct mark *marks =
+            mem_try_realloc(first ? NULL : reader->marks, capacity * sizeof(struct mark));
+        if (!marks) {
+            reader->json.no_memory = true;
+            return 0;
+        }
+        if (first)
+            memcpy(marks, reader->first_marks, from * sizeof(struct mark));
+        reader->marks = marks;
+        reader->capacity = capacity;
+    }
+    memset(reader->marks + from, 0, count * sizeof(struct mark));
+    reader->count += count;
+    return from;
+}
+
+static inline bool read_number(const uint8_t **at, const uint8_t *end, uint64_t *ret)
+{
+    if (*at < end && **at < 0x80) {
+        *ret = *(*at)++;
+        return true;
+    }
+    const uint8_t *next = varint_read_raw(*at, end, 64, ret);
+    if (!next)
+        return false;
+    *at = next;
+    return true;
+}
+
+static inline bool read_tag(
+    const uint8_t **at, const uint8_t *end, uint32_t *ret_number, enum protobuf_wire *ret_wire)
+{
+    uint64_t tag;
+    if (!read_number(at, end, &tag) || tag < 8 || tag > UINT32_MAX)
+        return false;
+    *ret_number = (uint32_t)tag >> 3;
+    *ret_wire = (enum protobuf_wire)(tag & 7);
+    return true;
+}
+
+static inline bool skip_bytes(const uint8_t **at, const uint8_t *end, uint64_t len)
+{
+    if (len > (uint64_t)(end - *at))
+        return false;
+    *at += len;
+    return true;
+}
+
+/* Skip a value that is no group. */
+static bool skip_simple(const uint8_t **at, const uint8_t *end, enum protobuf_wire wire)
+{
+    uint64_t number;
+    switch (wire) {
+    case WIRE_VARINT: return read_number(at, end, &number);
+    case WIRE_64_BITS: return skip_bytes(at, end, 8);
+    case WIRE_BYTES: return read_number(at, end, &number) && skip_bytes(at, end, number);
+    case WIRE_32_BITS: return skip_bytes(at, end, 4);
+    case WIRE_GROUP:
+    case WIRE_GROUP_END: break;
+    }
+    return false;
+}
+
+/* Skip the rest of a group. It has no length but ends with a tag of its own number. */
+static bool skip_group(const uint8_t **at, const uint8_t *end, uint32_t number)
+{
+    uint32_t groups[FORMATS_DEPTH_MAX] = { number };
+    enum protobuf_wire wire;
+    int depth = 1;
+    while (depth > 0) {
+        if (!read_tag(at, end, &number, &wire))
+            return false;
+        if (wire == WIRE_GROUP) {
+            if (depth == FORMATS_DEPTH_MAX)
+                return false;
+            groups[depth++] = number;
+        } else if (wire == WIRE_GROUP_END) {
+            if (groups[--depth] != number)
+                return false;
+        } else if (!skip_simple(at, end, wire)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Return the field with this number, or NULL. Fields usually come in order, so look first at the
+ * last one and the one after it. */
+static const struct protobuf_field *find_field(
+    const struct protobuf_message *message, uint32_t number, uint32_t *last)
+{
+    uint32_t low = 0, high = message->field_count;
+    for (uint32_t i = *last; i < high && i < *last + 2; i++) {
+        if (message->by_number[i]->number == number) {
+            *last = i;
+            return message->by_number[i];
+        }
+    }
+    while (low < high) {
+        uint32_t middle = (low + high) / 2;
+        if (message->by_number[middle]->number < number)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    if (low == message->field_count || message->by_number[low]->number != number)
+        return NULL;
+    *last = low;
+    return message->by_number[low];
+}
+
+/* Enter a place of a field. `slots` are the marks of the message. */
+static bool mark_field(struct protobuf_reader *reader, const struct protobuf_message *message,
+    uint32_t slots, const struct protobuf_field *field, uint32_t at)
+{
+    uint32_t place = add_marks(reader, 1);
+    if (!place)
+        return false;
+    struct mark *slot = &reader->marks[slots + field->slot];
+    if (field->oneof) {
+        /* Setting a field of a oneof clears the others. */
+        struct mark *oneof = &reader->marks[slots + message->field_count + field->oneof - 1];
+        if (oneof->at != field->slot + 1)
+            *slot = (struct mark){ 0 };
+        oneof->at = field->slot + 1;
+    }
+    reader->marks[place].at = at;
+    if (slot->at)
+        reader->marks[slot->next].next = place;
+    else
+        slot->at = place;
+    slot->next = place;
+    return true;
+}
+
+/* Mark the fields of a message, or of a part of one. */
+static bool mark_fields(struct protobuf_reader *reader, const struct protobuf_message *message,
+    uint32_t slots, const uint8_t *at, const uint8_t *end)
+{
+    uint32_t last = 0, number;
+    enum protobuf_wire wire;
+    while (at < end) {
+        uint32_t from = (uint32_t)(at - reader->data);
+        if (!read_tag(&at, end, &number, &wire) ||
+            !(wire == WIRE_GROUP ? skip_group(&at, end, number) : skip_simple(&at, end, wire)))
+            return false;
+        const struct protobuf_field *field = find_field(message, number, &last);
+        if (!field)
+            continue;
+        /* Numbers of a list may be packed together, whatever the schema says. A value of another
+         * type is like an unknown field. */
+        bool fits =
+            wire == protobuf_wire_of(field->kind) || (field->repeated && wire == WIRE_BYTES);
+        if (fits && !mark_field(reader, message, slots, field, from))
+            return false;
+    }
+    return true;
+}
+
+static bool write_enum(struct output *json, const struct protobuf_enum *enumeration, int32_t number)
+{
+    if (enumeration->is_null)
+        return json_add_null(json);
+    for (size_t i = 0; i < enumeration->count; i++) {
+        if (enumeration->values[i].number == number)
+            return json_add_string(json, enumeration->values[i].name);
+    }
+    return output_byte(json, '"') && json_add_int(json, number) && output_byte(json, '"');
+}
+
+/* Write a number from its bits as they are stored. */
+static bool write_bits(struct output *json, const struct protobuf_field *field, uint64_t bits)
+{
+    uint32_t half = (uint32_t)bits;
+    float single;
+    double number;
+    switch (field->kind) {
+    case PROTOBUF_FLOAT: memcpy(&single, &half, sizeof(half)); return json_add_float(json, single);
+    case PROTOBUF_DOUBLE:
+        memcpy(&number, &bits, sizeof(bits));
+        return json_add_double(json, number);
+    case PROTOBUF_INT32:
+    case PROTOBUF_SFIXED32: return json_add_int(json, (int32_t)half);
+    case PROTOBUF_INT64:
+    case PROTOBUF_SFIXED64: return json_add_int(json, (int64_t)bits);
+    case PROTOBUF_UINT32:
+    case PROTOBUF_FIXED32: return json_add_uint(json, half);
+    case PROTOBUF_UINT64:
+    case PROTOBUF_FIXED64: return json_add_uint(json, bits);
+    case PROTOBUF_SINT32: return json_add_int(json, varint_unzigzag(half));
+    case PROTOBUF_SINT64: return json_add_int(json, varint_unzigzag(bits));
+    case PROTOBUF_BOOL: return json_add_bool(json, bits != 0);
+    case PROTOBUF_ENUM: return write_enum(json, field->enumeration, (int32_t)half);
+    case PROTOBUF_STRING:
+    case PROTOBUF_BYTES:
+    case PROTOBUF_MESSAGE: break;
+    }
+    return false;
+}
+
+/* Write a number and move *at past it. */
+static bool write_number(
+    struct output *json, const struct protobuf_field *field, const uint8_t **at, const uint8_t *end)
+{
+    enum protobuf_wire wire = protobuf_wire_of(field->kind);
+    uint64_t bits;
+    size_t size = wire == WIRE_64_BITS ? 8 : 4;
+    if (wire == WIRE_VARINT)
+        return read_number(at, end, &bits) && write_bits(json, field, bits);
+    if ((size_t)(end - *at) < size)
+        return false;
+    bits = wire == WIRE_64_BITS ? le_get64(*at) : le_get32(*at);
+    *at += size;
+    return write_bits(json, field, bits);
+}
+
+/* Return the value at a place, and its wire type. The first pass has checked it. Of bytes it is
+ * what comes after the length. */
+static struct bytes value_at(
+    const struct protobuf_reader *reader, uint32_t place, enum protobuf_wire *ret_wire)
+{
+    const uint8_t *at = reader->data + reader->marks[place].at, *end = reader->data + reader->len;
+    uint32_t number;
+    uint64_t len;
+    CHECK(read_tag(&at, end, &number, ret_wire));
+    if (*ret_wire != WIRE_BYTES)
+        return bytes_of(at, (size_t)(end - at));
+    CHECK(read_number(&at, end, &len));
+    return bytes_of(at, len);
+}
+
+/* Write the value of a field at one place, or at all places of a message that has parts. */
+static bool write_single(
+    struct protobuf_reader *reader, const struct protobuf_field *field, uint32_t place)
+{
+    enum protobuf_wire wire;
+    if (field->kind == PROTOBUF_MESSAGE)
+        return write_message(reader, field->message, place, !field->repeated);
+    struct bytes value = value_at(reader, place, &wire);
+    if (field->kind == PROTOBUF_STRING)
+        return json_add_string(&reader->json, value);
+    if (field->kind == PROTOBUF_BYTES)
+        return json_add_base64(&reader->json, value);
+    return write_number(&reader->json, field, &value.data, bytes_end(value));
+}
+
+/* Write a list or a map. */
+static bool write_list(
+    struct protobuf_reader *reader, const struct protobuf_field *field, uint32_t place)
+{
+    struct output *json = &reader->json;
+    bool is_number = protobuf_wire_of(field->kind) != WIRE_BYTES;
+    if (!output_byte(json, field->is_map ? '{' : '['))
+        return false;
+    for (; place; place = reader->marks[place].next) {
+        enum protobuf_wire wire;
+        struct bytes value = value_at(reader, place, &wire);
+        const uint8_t *at = value.data, *end = bytes_end(value);
+        if (!is_number || wire != WIRE_BYTES) {
+            if (!write_single(reader, field, place) || !output_byte(json, ','))
+                return false;
+            continue;
+        }
+        while (at < end) {
+            if (!write_number(json, field, &at, end) || !output_byte(json, ','))
+                return false;
+        }
+    }
+    return json_close(json, field->is_map ? '}' : ']');
+}
+
+/* Return the mark of a field if it is set, otherwise NULL. */
+static const struct mark *find_set(const struct protobuf_reader *reader,
+    const struct protobuf_message *message, uint32_t slots, const struct protobuf_field *field)
+{
+    const struct mark *slot = &reader->marks[slots + field->slot];
+    const struct mark *oneofs = &reader->marks[slots + message->field_count];
+    bool cleared = field->oneof && oneofs[field->oneof - 1].at != field->slot + 1;
+    return slot->at && !cleared ? slot : NULL;
+}
+
+static bool write_field(struct protobuf_reader *reader, const struct protobuf_message *message,
+    uint32_t slots, const struct protobuf_field *field)
+{
+    const struct mark *set = find_set(reader, message, slots, field);
+    if (!set)
+        return output_bytes(&reader->json, field->absent);
+    if (field->repeated)
+        return write_list(reader, field, set->at);
+    /* Of a value that is given more than once the last one counts, of a message all parts. */
+    return write_single(reader, field, field->kind == PROTOBUF_MESSAGE ? set->at : set->next);
+}
+
+/* Return an integer field of a timestamp. */
+static uint64_t timestamp_part(const struct protobuf_reader *reader,
+    const struct protobuf_message *message, uint32_t slots, const struct protobuf_field *field)
+{
+    const struct mark *set = find_set(reader, message, slots, field);
+    enum protobuf_wire wire;
+    uint64_t value = 0;
+    if (set) {
+        struct bytes at = value_at(reader, set->next, &wire);
+        CHECK(read_number(&at.data, bytes_end(at), &value));
+    }
+    return value;
+}
+
+static bool write_timestamp(
+    struct protobuf_reader *reader, const struct protobuf_message *message, uint32_t slots)
+{
+    const struct protobuf_field *seconds = message->fields, *nanos = seconds->next;
+    int64_t ms = (int64_t)timestamp_part(reader, message, slots, seconds);
+    int32_t ns = (int32_t)timestamp_part(reader, message, slots, nanos);
+    return ns >= 0 && ns < 1000000000 && !__builtin_mul_overflow(ms, INT64_C(1000), &ms) &&
+           !__builtin_add_overflow(ms, INT64_C(1) * ns / 1000000, &ms) &&
+           json_add_time(&reader->json, ms);
+}
+
+/* Write the entry of a map as a member. */
+static bool write_entry(
+    struct protobuf_reader *reader, const struct protobuf_message *message, uint32_t slots)
+{
+    const struct protobuf_field *key = message->fields, *value = key->next;
+    struct output *json = &reader->json;
+    const char *quote = key->kind == PROTOBUF_STRING ? "" : "\"";
+    if (!output_bytes(json, bytes_text(quote)) || !write_field(reader, message, slots, key) ||
+        !output_bytes(json, bytes_text(quote)) || !output_byte(json, ':'))
+        return false;
+    if (value->kind == PROTOBUF_MESSAGE && !find_set(reader, message, slots, value))
+        return write_message(reader, value->message, 0, false);
+    return write_field(reader, message, slots, value);
+}
+
+/* Write a message whose fields are marked. */
+static bool write_marked(
+    struct protobuf_reader *reader, const struct protobuf_message *message, uint32_t slots)
+{
+    const struct protobuf_field *field = message->fields;
+    switch (message->form) {
+    case FORM_TIMESTAMP: return write_timestamp(reader, message, slots);
+    case FORM_BARE: return write_field(reader, message, slots, field);
+    case FORM_ENTRY: return write_entry(reader, message, slots);
+    case FORM_VALUE:
+        while (field && !find_set(reader, message, slots, field))
+            field = field->next;
+        return field ? write_field(reader, message, slots, field) : json_add_null(&reader->json);
+    case FORM_OBJECT: break;
+    }
+    if (!output_byte(&reader->json, '{'))
+        return false;
+    for (; field; field = field->next) {
+        if (!output_bytes(&reader->json, field->key) ||
+            !write_field(reader, message, slots, field) || !output_byte(&reader->json, ','))
+            return false;
+    }
+    return json_close(&reader->json, '}');
+}
+
+/* Write the message at a place, with its other parts if `all_places`. The place 0 is an empty
+ * message. */
+static bool write_message(struct protobuf_reader *reader, const struct protobuf_message *message,
+    uint32_t place, bool all_places)
+{
+    uint32_t slots = add_marks(reader, message->field_count + message->oneof_count);
+    bool ok = slots && ++reader->depth <= FORMATS_DEPTH_MAX;
+    while (ok && place) {
+        enum protobuf_wire wire;
+        struct bytes part = value_at(reader, place, &wire);
+        ok = mark_fields(reader, message, slots, part.data, bytes_end(part));
+        place = all_places ? reader->marks[place].next : 0;
+    }
+    ok = ok && write_marked(reader, message, slots);
+    reader->count = slots;
+    reader->depth--;
+    return ok;
+}
+
+int protobuf_to_json(const struct protobuf_message *message, struct bytes data, struct out *json)
+{
+    struct protobuf_reader reader;
+    size_t len = json->len;
+    /* Leave first_marks as they are: add_marks clears what it returns. */
+    reader.data = data.data;
+    reader.len = data.len;
+    reader.json = output_to(json);
+    reader.marks = reader.first_marks;
+    reader.count = 1;
+    reader.capacity = FIRST_MARKS;
+    reader.depth = 1;
+    if (!data.data || data.len > FORMATS_LEN_MAX)
+        return -EBADMSG;
+    uint32_t slots = add_marks(&reader, message->field_count + message->oneof_count);
+    bool ok = slots && mark_fields(&reader, message, slots, data.data, bytes_end(data)) &&
+              write_marked(&reader, message, slots);
+    if (reader.marks != reader.first_marks)
+        mem_free(reader.marks);
+    if (ok)
+        return 0;
+    json->len = len;
+    return output_status(&reader.json);
+}
