@@ -6,7 +6,7 @@
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
 #include "storage/backup.h"
-#include "storage/platform/disk_parents.h"
+#include "storage/disk/disk_parents.h"
 
 static void respond(struct control_request *request, int status)
 {

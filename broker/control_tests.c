@@ -5,7 +5,7 @@
 #include "broker/control.h"
 #include "broker/request/faults.h"
 #include "protocol/base/mem.h"
-#include "storage/platform/disk_memory.h"
+#include "storage/disk/disk_memory.h"
 
 struct time_call {
     struct quiet_waiter waiter;

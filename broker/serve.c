@@ -23,7 +23,7 @@
 #include "protocol/kafka/messages.h"
 #include "protocol/text/c_locale.h"
 #include "protocol/text/terminal.h"
-#include "storage/platform/read_file.h"
+#include "storage/disk/read_file.h"
 
 enum { FILE_SIZE_MAX = 4 * 1024 * 1024 };
 

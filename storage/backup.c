@@ -16,7 +16,7 @@
 
 #include "protocol/base/mem.h"
 #include "storage/data_files.h"
-#include "storage/platform/disk_parents.h"
+#include "storage/disk/disk_parents.h"
 #include "storage/storage_internal.h"
 
 enum backup_state { BACKUP_WAIT, BACKUP_STATE, BACKUP_LOGS };

@@ -8,7 +8,7 @@
 
 #include "protocol/base/crc32c.h"
 #include "protocol/base/mem.h"
-#include "storage/platform/disk_rewrite.h"
+#include "storage/disk/disk_rewrite.h"
 #include "storage/wal/durability_rules.h"
 
 static const char magic[] = "MILLRACE";

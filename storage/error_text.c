@@ -4,7 +4,7 @@
 #include <errno.h>
 
 #include "protocol/text/c_locale.h"
-#include "storage/platform/disk_memory.h"
+#include "storage/disk/disk_memory.h"
 #include "storage/storage_internal.h"
 
 const char *storage_error_text(const struct storage *storage, int status)

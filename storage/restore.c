@@ -9,8 +9,8 @@
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
 #include "storage/check.h"
+#include "storage/disk/disk_parents.h"
 #include "storage/manifest.h"
-#include "storage/platform/disk_parents.h"
 
 enum { LINE_SIZE = 4096 };
 

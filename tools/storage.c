@@ -21,7 +21,7 @@
 #include "protocol/base/mem.h"
 #include "protocol/text/terminal.h"
 #include "storage/check.h"
-#include "storage/platform/disk_parents.h"
+#include "storage/disk/disk_parents.h"
 #include "storage/restore.h"
 #include "tools/print_json.h"
 #include "tools/process_request.h"

@@ -5,8 +5,8 @@
 
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
+#include "storage/disk/read_file.h"
 #include "storage/platform/http_client.h"
-#include "storage/platform/read_file.h"
 
 enum {
     ERROR_SIZE = 300,

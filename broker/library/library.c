@@ -9,7 +9,7 @@
 #include "protocol/base/mem.h"
 #include "protocol/base/process.h"
 #include "protocol/base/thread.h"
-#include "storage/platform/disk_memory.h"
+#include "storage/disk/disk_memory.h"
 
 const bool mem_has_headers = true; /* see mem.c */
 

@@ -10,7 +10,7 @@
 #include "broker/server_files.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
-#include "storage/platform/disk_memory.h"
+#include "storage/disk/disk_memory.h"
 
 /* ---- the loop's thread ----------------------------------------------------------------------- */
 

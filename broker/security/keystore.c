@@ -7,7 +7,7 @@
 
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
-#include "storage/platform/read_file.h"
+#include "storage/disk/read_file.h"
 
 enum { DER_SEQUENCE = 0x30, DER_LONG = 0x80 };
 static const uint32_t jks_magic = 0xfeedfeed, jceks_magic = 0xcececece;

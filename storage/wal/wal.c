@@ -47,7 +47,7 @@
 #include "protocol/base/crc32c.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
-#include "storage/platform/disk_rewrite.h"
+#include "storage/disk/disk_rewrite.h"
 #include "storage/wal/durability_rules.h"
 #include "storage/wal/wal_boot.h"
 #include "storage/wal/wal_files.h"

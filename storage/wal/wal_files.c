@@ -24,7 +24,7 @@
 #include "protocol/base/mem.h"
 #include "protocol/base/scope.h"
 #include "protocol/text/c_locale.h"
-#include "storage/platform/disk_rewrite.h"
+#include "storage/disk/disk_rewrite.h"
 #include "storage/wal/durability_rules.h"
 #include "storage/wal/wal.h"
 #include "storage/wal/wal_boot.h"

@@ -6,7 +6,7 @@
 
 #include "protocol/base/mem.h"
 #include "storage/backup.h"
-#include "storage/platform/disk_posix.h"
+#include "storage/disk/disk_posix.h"
 #include "tests/test.h"
 #include "tests/unit/storage/storage_test.h"
 

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "protocol/base/mem.h"
-#include "storage/platform/disk_overlay.h"
+#include "storage/disk/disk_overlay.h"
 #include "tests/test.h"
 #include "tests/unit/storage/storage_test.h"
 

@@ -22,8 +22,8 @@
 
 #include "protocol/base/mem.h"
 #include "protocol/base/random.h"
-#include "storage/platform/disk_medium.h"
-#include "storage/platform/disk_memory.h"
+#include "storage/disk/disk_medium.h"
+#include "storage/disk/disk_memory.h"
 #include "tests/sim/machine/sim.h"
 #include "tests/test.h"
 

@@ -13,7 +13,7 @@
 #include <xxhash.h>
 
 #include "protocol/base/check.h"
-#include "storage/platform/disk_posix.h"
+#include "storage/disk/disk_posix.h"
 
 enum { TEXT_MAX = 64 };
 

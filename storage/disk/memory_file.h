@@ -6,8 +6,8 @@
  * copied before a write to it if it is shared. So a sync or a copy of the file takes a reference
  * for each MiB. Files that share blocks may be used by different threads at the same time.
  */
-#ifndef STORAGE_PLATFORM_MEMORY_FILE_H
-#define STORAGE_PLATFORM_MEMORY_FILE_H
+#ifndef STORAGE_DISK_MEMORY_FILE_H
+#define STORAGE_DISK_MEMORY_FILE_H
 
 #include <stdbool.h>
 #include <stddef.h>

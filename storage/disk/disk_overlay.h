@@ -7,8 +7,8 @@
  * locks the file on the other disk. A write fails with -ENOSPC if the changed data would need more
  * than OVERLAY_BYTES_MAX of memory.
  */
-#ifndef STORAGE_PLATFORM_DISK_OVERLAY_H
-#define STORAGE_PLATFORM_DISK_OVERLAY_H
+#ifndef STORAGE_DISK_DISK_OVERLAY_H
+#define STORAGE_DISK_DISK_OVERLAY_H
 
 #include "protocol/base/check.h"
 #include "storage/platform/disk.h"

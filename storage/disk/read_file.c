@@ -1,10 +1,10 @@
 /* See read_file.h. */
-#include "storage/platform/read_file.h"
+#include "storage/disk/read_file.h"
 
 #include <errno.h>
 #include <unistd.h>
 
-#include "storage/platform/disk_posix.h"
+#include "storage/disk/disk_posix.h"
 
 enum { READ_SIZE = 16 * 1024 };
 

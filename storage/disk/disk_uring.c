@@ -26,7 +26,7 @@
 #include <unistd.h>
 
 #include "protocol/base/mem.h"
-#include "storage/platform/disk_posix.h"
+#include "storage/disk/disk_posix.h"
 
 enum { SUBMISSIONS = 64, COMPLETIONS = 256 };
 

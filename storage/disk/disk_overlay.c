@@ -6,7 +6,7 @@
  * `base_size` is the number of bytes of the other disk's file that are still visible. After a
  * truncate it may be less than the size of that file.
  */
-#include "storage/platform/disk_overlay.h"
+#include "storage/disk/disk_overlay.h"
 
 #include <errno.h>
 #include <string.h>

@@ -7,7 +7,7 @@
  * accept the flag, but refuse the first read or write. A durable write does not depend on
  * O_DIRECT: it uses RWF_DSYNC where that is known to work (disk_medium.h), and else fdatasync.
  */
-#include "storage/platform/disk_posix.h"
+#include "storage/disk/disk_posix.h"
 
 #include <dirent.h>
 #include <errno.h>

@@ -1,5 +1,5 @@
 /* See disk_rewrite.h. */
-#include "storage/platform/disk_rewrite.h"
+#include "storage/disk/disk_rewrite.h"
 
 #include "protocol/base/mem.h"
 

@@ -19,7 +19,7 @@
 
 #include "protocol/base/mem.h"
 #include "protocol/base/thread.h"
-#include "storage/platform/disk_posix.h"
+#include "storage/disk/disk_posix.h"
 
 struct disk_plain {
     struct disk disk;

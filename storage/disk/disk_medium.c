@@ -1,5 +1,5 @@
 /* See disk_medium.h. */
-#include "storage/platform/disk_medium.h"
+#include "storage/disk/disk_medium.h"
 
 #include <linux/btrfs.h>
 #include <linux/magic.h>

@@ -1,5 +1,5 @@
 /* See disk_parents.h. */
-#include "storage/platform/disk_parents.h"
+#include "storage/disk/disk_parents.h"
 
 #include <errno.h>
 #include <limits.h>

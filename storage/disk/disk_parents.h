@@ -1,6 +1,6 @@
 /* disk_parents.h - the directories above a directory: creates, syncs and resolves them. */
-#ifndef STORAGE_PLATFORM_DISK_PARENTS_H
-#define STORAGE_PLATFORM_DISK_PARENTS_H
+#ifndef STORAGE_DISK_DISK_PARENTS_H
+#define STORAGE_DISK_DISK_PARENTS_H
 
 #include "protocol/base/check.h"
 #include "storage/platform/disk.h"

@@ -12,8 +12,8 @@
  *
  * The same bytes are written to the same position, so a crash during the rewrite does no harm.
  */
-#ifndef STORAGE_PLATFORM_DISK_REWRITE_H
-#define STORAGE_PLATFORM_DISK_REWRITE_H
+#ifndef STORAGE_DISK_DISK_REWRITE_H
+#define STORAGE_DISK_DISK_REWRITE_H
 
 #include <stdint.h>
 

@@ -8,7 +8,7 @@
  *
  * The disk outlives the scope (scope.h) of the broker that uses it, so its memory belongs to none.
  */
-#include "storage/platform/disk_memory.h"
+#include "storage/disk/disk_memory.h"
 
 #include <errno.h>
 #include <pthread.h>
@@ -20,7 +20,7 @@
 #include "protocol/base/mem.h"
 #include "protocol/base/scope.h"
 #include "protocol/base/tree.h"
-#include "storage/platform/memory_file.h"
+#include "storage/disk/memory_file.h"
 
 /* A file or a directory. */
 struct node {

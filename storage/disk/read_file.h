@@ -1,6 +1,6 @@
 /* read_file.h - reads a small file that is not data of the storage, such as a configuration. */
-#ifndef STORAGE_PLATFORM_READ_FILE_H
-#define STORAGE_PLATFORM_READ_FILE_H
+#ifndef STORAGE_DISK_READ_FILE_H
+#define STORAGE_DISK_READ_FILE_H
 
 #include "protocol/base/bytes.h"
 #include "protocol/base/check.h"

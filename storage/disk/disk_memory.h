@@ -5,8 +5,8 @@
  * the size of the data: both disks share the pages until one of them changes a page. The blocking
  * calls may run on any thread.
  */
-#ifndef STORAGE_PLATFORM_DISK_MEMORY_H
-#define STORAGE_PLATFORM_DISK_MEMORY_H
+#ifndef STORAGE_DISK_DISK_MEMORY_H
+#define STORAGE_DISK_DISK_MEMORY_H
 
 #include "protocol/base/check.h"
 #include "storage/platform/disk.h"

@@ -1,5 +1,5 @@
 /* The content of a file in memory. See memory_file.h. */
-#include "storage/platform/memory_file.h"
+#include "storage/disk/memory_file.h"
 
 #include <errno.h>
 #include <stdatomic.h>

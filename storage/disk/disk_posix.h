@@ -5,13 +5,13 @@
  * Both files put DISK_POSIX_CALLS into their struct disk_table and add submit, flush,
  * poll_descriptor, poll and destroy.
  */
-#ifndef STORAGE_PLATFORM_DISK_POSIX_H
-#define STORAGE_PLATFORM_DISK_POSIX_H
+#ifndef STORAGE_DISK_DISK_POSIX_H
+#define STORAGE_DISK_DISK_POSIX_H
 
 #include <stdatomic.h>
 
+#include "storage/disk/disk_medium.h"
 #include "storage/platform/disk.h"
-#include "storage/platform/disk_medium.h"
 
 struct disk_file {
     struct disk *disk; /* must be the first member: see disk.h */

@@ -5,8 +5,8 @@
  * but its syncfs never reaches the host's disk, and it accepts and ignores RWF_DSYNC. So each type
  * needs a second fact that comes from this kernel. Where that is missing, only fdatasync counts.
  */
-#ifndef STORAGE_PLATFORM_DISK_MEDIUM_H
-#define STORAGE_PLATFORM_DISK_MEDIUM_H
+#ifndef STORAGE_DISK_DISK_MEDIUM_H
+#define STORAGE_DISK_DISK_MEDIUM_H
 
 #include <stdbool.h>
 #include <stdint.h>
