@@ -15,13 +15,13 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "broker/log_line.h"
 #include "broker/notify.h"
 #include "broker/server.h"
 #include "broker/server_files.h"
 #include "broker/setup/secure_setup.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
+#include "storage/platform/log_line.h"
 
 enum {
     LOG_LINE_SIZE = 1280,

@@ -17,6 +17,7 @@ storage_sources = files(
   'platform/clock.c',
   'platform/clock_steps.c',
   'platform/http_client.c',
+  'platform/log_line.c',
   'platform/platform.c',
   'platform/timers.c',
   'segment/early_footer.c',

@@ -7,13 +7,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "broker/log_line.h"
 #include "processors/plugin/internal_topics.h"
 #include "processors/plugin/module.h"
 #include "processors/plugin/targets.h"
 #include "processors/saved_task.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/terminal.h"
+#include "storage/platform/log_line.h"
 
 int64_t job_now_ns(void)
 {

@@ -1,5 +1,5 @@
 /* test_log_line.c - the format of the broker's log lines. */
-#include "broker/log_line.h"
+#include "storage/platform/log_line.h"
 #include "tests/test.h"
 
 static void expect(int64_t wall_ms, const char *expected)

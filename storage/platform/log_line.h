@@ -1,6 +1,6 @@
 /* log_line.h - formats one line of the log: "2026-11-21T12:34:05.123Z INFO  text\n". */
-#ifndef BROKER_LOG_LINE_H
-#define BROKER_LOG_LINE_H
+#ifndef STORAGE_PLATFORM_LOG_LINE_H
+#define STORAGE_PLATFORM_LOG_LINE_H
 
 #include <stddef.h>
 #include <stdint.h>

@@ -1,5 +1,5 @@
 /* log_line.c - formats dates without the C library, which would look for time zone files. */
-#include "broker/log_line.h"
+#include "storage/platform/log_line.h"
 
 #include <stdio.h>
 
