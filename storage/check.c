@@ -15,7 +15,7 @@
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
 #include "storage/disk/disk_overlay.h"
-#include "storage/read.h"
+#include "storage/log/read.h"
 #include "storage/recovery.h"
 #include "storage/segment/footer.h"
 #include "storage/segment/verify.h"

@@ -29,7 +29,7 @@
 #include "protocol/base/numbers.h"
 #include "protocol/text/c_locale.h"
 #include "storage/compaction/cleaner.h"
-#include "storage/rolling.h"
+#include "storage/log/rolling.h"
 #include "storage/storage_internal.h"
 #include "storage/wal/durability_rules.h"
 

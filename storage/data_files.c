@@ -6,7 +6,7 @@
 #include <xxhash.h>
 
 #include "protocol/base/mem.h"
-#include "storage/log.h"
+#include "storage/log/log.h"
 #include "storage/manifest.h"
 
 enum { CHUNK_SIZE = 1 << 20 };

@@ -16,7 +16,7 @@
 
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
-#include "storage/read.h"
+#include "storage/log/read.h"
 #include "storage/segment/footer.h"
 #include "storage/segment/verify.h"
 #include "storage/storage_internal.h"

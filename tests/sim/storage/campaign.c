@@ -2,7 +2,7 @@
  * some seeds have only crashes, because one fault can hide another. */
 #include "tests/sim/storage/campaign.h"
 
-#include "storage/log.h"
+#include "storage/log/log.h"
 #include "tests/sim/machine/seeds.h"
 
 enum { BIRTHS = 4 }; /* number of calls of birth() for each seed */

@@ -9,7 +9,7 @@
 
 #include "protocol/base/mem.h"
 #include "protocol/kafka/record.h"
-#include "storage/log.h"
+#include "storage/log/log.h"
 
 static void hook_space(void *context)
 {

@@ -1,6 +1,6 @@
 /* The state of idempotent producers: sequence numbers, duplicates, epochs, expiration. */
+#include "storage/log/producers.h"
 #include "storage/platform/clock_steps.h"
-#include "storage/producers.h"
 
 #include "tests/test.h"
 

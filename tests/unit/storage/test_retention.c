@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "protocol/base/mem.h"
-#include "storage/rolling.h"
+#include "storage/log/rolling.h"
 #include "tests/test.h"
 #include "tests/unit/storage/storage_test.h"
 

@@ -8,10 +8,10 @@
  * offset of the marker. Appending at the end keeps these orders, because each new batch has a
  * higher offset.
  */
-#include "storage/transactions.h"
+#include "storage/log/transactions.h"
 
 #include "protocol/base/mem.h"
-#include "storage/producers.h"
+#include "storage/log/producers.h"
 
 enum { ABORTED_SIZE = 32, OPEN_SIZE = 16 }; /* bytes of one transaction in a checkpoint */
 

@@ -6,8 +6,8 @@
  * they are missing, and verifies the bytes that it reads. If none of this is needed and the data is
  * in the page cache, the read runs on the event loop, without a job.
  */
-#ifndef STORAGE_READ_H
-#define STORAGE_READ_H
+#ifndef STORAGE_LOG_READ_H
+#define STORAGE_LOG_READ_H
 
 #include <stdbool.h>
 

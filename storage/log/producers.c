@@ -8,14 +8,14 @@
  * The producers of all logs are in one list, ordered by the time of their last use, so that the
  * least recently used producer is found quickly.
  */
-#include "storage/producers.h"
+#include "storage/log/producers.h"
 
 #include <string.h>
 
 #include "protocol/base/mem.h"
+#include "storage/log/transactions.h"
 #include "storage/platform/clock_steps.h"
 #include "storage/storage.h"
-#include "storage/transactions.h"
 
 static int producer_compare(const void *key, const struct tree_node *node)
 {

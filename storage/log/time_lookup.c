@@ -19,7 +19,7 @@
 
 #include "protocol/base/mem.h"
 #include "protocol/kafka/record.h"
-#include "storage/read.h"
+#include "storage/log/read.h"
 #include "storage/storage_internal.h"
 
 enum { DECOMPRESSED_MAX = 256 << 20 };

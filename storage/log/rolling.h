@@ -5,8 +5,8 @@
  * retention bound a segment; otherwise a retention below them would have no effect until the
  * segment is full. The decisions depend only on the log and its records, so a replay repeats them.
  */
-#ifndef STORAGE_ROLLING_H
-#define STORAGE_ROLLING_H
+#ifndef STORAGE_LOG_ROLLING_H
+#define STORAGE_LOG_ROLLING_H
 
 #include "storage/segment/segment.h"
 #include "storage/storage.h"

@@ -17,7 +17,7 @@
  * end before it, fail with -EBADMSG inside it, and work again after it. If the write-ahead log was
  * damaged at the start (log_body.damaged), no records at or above damaged_offset are returned.
  */
-#include "storage/read.h"
+#include "storage/log/read.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -12,8 +12,8 @@
  * aborted transaction is kept until the log start offset passes its marker.
  * storage_config.transactions_max limits the number of open and aborted transactions in all logs.
  */
-#ifndef STORAGE_TRANSACTIONS_H
-#define STORAGE_TRANSACTIONS_H
+#ifndef STORAGE_LOG_TRANSACTIONS_H
+#define STORAGE_LOG_TRANSACTIONS_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,5 +1,5 @@
 /* log_check (log.h) checks that offsets, segments and ring entries of a log match each other. */
-#include "storage/log.h"
+#include "storage/log/log.h"
 
 static const char *log_check_offsets(const struct log *log)
 {

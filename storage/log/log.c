@@ -11,7 +11,7 @@
  *
  * log_check verifies the invariants.
  */
-#include "storage/log.h"
+#include "storage/log/log.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -21,7 +21,7 @@
 #include "protocol/base/mem.h"
 #include "protocol/kafka/record.h"
 #include "storage/completion.h"
-#include "storage/rolling.h"
+#include "storage/log/rolling.h"
 #include "storage/storage_internal.h"
 
 /* ---- creation and destruction ---------------------------------------------------------------- */

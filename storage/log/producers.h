@@ -8,8 +8,8 @@
  * least recently used one is removed. Afterwards the log accepts any sequence number from a removed
  * producer, as in Kafka. A producer with an open transaction is never removed.
  */
-#ifndef STORAGE_PRODUCERS_H
-#define STORAGE_PRODUCERS_H
+#ifndef STORAGE_LOG_PRODUCERS_H
+#define STORAGE_LOG_PRODUCERS_H
 
 #include <stdbool.h>
 #include <stddef.h>

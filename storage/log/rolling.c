@@ -1,5 +1,5 @@
 /* See rolling.h. */
-#include "storage/rolling.h"
+#include "storage/log/rolling.h"
 
 #include "protocol/base/numbers.h"
 #include "protocol/kafka/batch.h"

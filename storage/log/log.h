@@ -14,8 +14,8 @@
  * The two counters advance independently. log_trim_entries removes the entries that both counters
  * have passed. All functions run on the event loop.
  */
-#ifndef STORAGE_LOG_H
-#define STORAGE_LOG_H
+#ifndef STORAGE_LOG_LOG_H
+#define STORAGE_LOG_LOG_H
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -24,10 +24,10 @@
 #include "protocol/base/heap.h"
 #include "protocol/base/tree.h"
 #include "protocol/kafka/batch.h"
+#include "storage/log/transactions.h"
 #include "storage/segment/epochs.h"
 #include "storage/segment/segment.h"
 #include "storage/storage.h"
-#include "storage/transactions.h"
 
 /* A record batch that is in the ring buffer of the write-ahead log. */
 struct ring_entry {
