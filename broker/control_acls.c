@@ -6,7 +6,7 @@
 #include "broker/authorization/stored_rules.h"
 #include "broker/control.h"
 #include "protocol/base/mem.h"
-#include "storage/error_text.h"
+#include "storage/write/error_text.h"
 
 static json_t *text_json(struct bytes text)
 {

@@ -6,7 +6,7 @@
 #include "processors/transfer.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/base64.h"
-#include "storage/error_text.h"
+#include "storage/write/error_text.h"
 
 static void refuse(struct control_request *request, int status, const struct transfer *transfer)
 {

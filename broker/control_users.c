@@ -8,7 +8,7 @@
 #include "protocol/base/mem.h"
 #include "protocol/kafka/error.h"
 #include "protocol/text/base64.h"
-#include "storage/error_text.h"
+#include "storage/write/error_text.h"
 
 /* ---- list ---- */
 

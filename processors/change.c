@@ -22,7 +22,7 @@
 #include "processors/repartition.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
-#include "storage/error_text.h"
+#include "storage/write/error_text.h"
 
 /* Return the processor of the change that follows `after` in the list of processors, or the first
  * one if `after` is NULL. Returns NULL at the end. */

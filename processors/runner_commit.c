@@ -7,8 +7,8 @@
 #include "processors/runner.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
-#include "storage/error_text.h"
 #include "storage/put_durability.h"
+#include "storage/write/error_text.h"
 
 static void runner_write_batch_done(struct write_batch *writes)
 {

@@ -38,11 +38,11 @@
 #include "storage/loss_report.h"
 #include "storage/manifest.h"
 #include "storage/mixture.h"
-#include "storage/reserve.h"
 #include "storage/resize.h"
 #include "storage/restore.h"
 #include "storage/storage_internal.h"
 #include "storage/wal/durability_rules.h"
+#include "storage/write/reserve.h"
 
 #define TEXT_OF(number)     #number
 #define FORMAT_LINE(format) TEXT_OF(format) "\n"

@@ -4,8 +4,8 @@
 #include <errno.h>
 #include <inttypes.h>
 
-#include "storage/reserve.h"
 #include "storage/storage_internal.h"
+#include "storage/write/reserve.h"
 
 /* Collects the checkpoint's jobs, which then run on this thread, because the event loop does not
  * run yet. */

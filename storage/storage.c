@@ -13,12 +13,12 @@
 
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
-#include "storage/completion.h"
 #include "storage/log/read.h"
 #include "storage/measures.h"
 #include "storage/recovery.h"
-#include "storage/reserve.h"
 #include "storage/storage_internal.h"
+#include "storage/write/completion.h"
+#include "storage/write/reserve.h"
 
 struct storage_config storage_config_default(void)
 {

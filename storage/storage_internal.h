@@ -9,8 +9,6 @@
 #include "storage/backup.h"
 #include "storage/checkpoint.h"
 #include "storage/compaction.h"
-#include "storage/finalizer.h"
-#include "storage/large_batch_internal.h"
 #include "storage/log/log.h"
 #include "storage/log/producers.h"
 #include "storage/log/transactions.h"
@@ -22,7 +20,9 @@
 #include "storage/store.h"
 #include "storage/topics.h"
 #include "storage/wal/wal.h"
-#include "storage/writeback.h"
+#include "storage/write/finalizer.h"
+#include "storage/write/large_batch_internal.h"
+#include "storage/write/writeback.h"
 
 /* Record types of the write-ahead log, with the contents of their payloads. The log id and the base
  * offset are in the record's header. */

@@ -416,8 +416,8 @@ static void config_finish_node_id(struct broker_config *config, struct config_re
 /* If wal.file.bytes is not set, enlarges the ring buffer of the write-ahead log until a record
  * batch of message.max.bytes fits into a write batch, which can use five sixteenths of the ring.
  * The ring gets at most an eighth of memory.limit. A record batch that does not fit is written to a
- * segment of its own (storage/large_batch.h), but millrace_commit refuses it. With data in memory,
- * a small ring makes the start quick. */
+ * segment of its own (storage/write/large_batch.h), but millrace_commit refuses it. With data in
+ * memory, a small ring makes the start quick. */
 static void config_finish_ring(struct broker_config *config)
 {
     int64_t largest = config->topic_defaults.max_message_bytes, max = config->memory_limit / 8;

@@ -14,7 +14,7 @@
 #include "protocol/kafka/compress.h"
 #include "protocol/kafka/error.h"
 #include "protocol/kafka/record.h"
-#include "storage/error_text.h"
+#include "storage/write/error_text.h"
 
 /* Records of a unit for one partition: as many as fit into a record batch. */
 struct part {

@@ -17,7 +17,7 @@
  *
  * Write batches: up to APPENDS_MAX partitions are appended with one write batch, which is atomic.
  * The rest goes into further write batches. A record batch that is too large for a write batch is
- * first written to a segment of its own (storage/large_batch.h).
+ * first written to a segment of its own (storage/write/large_batch.h).
  *
  * Idempotent producers: the sequence of a batch is checked immediately before its commit, since the
  * producer's state may change while the request waits. A write batch has at most one record batch
@@ -59,8 +59,8 @@
 #include "protocol/base/mem.h"
 #include "protocol/kafka/error.h"
 #include "protocol/kafka/messages.h"
-#include "storage/error_text.h"
-#include "storage/large_batch.h"
+#include "storage/write/error_text.h"
+#include "storage/write/large_batch.h"
 
 enum {
     APPENDS_MAX = 64,      /* most partitions in one write batch */

@@ -10,7 +10,7 @@
 #include "protocol/base/mem.h"
 #include "protocol/base/murmur2.h"
 #include "protocol/kafka/record.h"
-#include "storage/error_text.h"
+#include "storage/write/error_text.h"
 
 struct inserting {
     struct sql_service *service;

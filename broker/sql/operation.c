@@ -13,7 +13,7 @@
 #include "processors/sql/live/module.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/url_passwords.h"
-#include "storage/error_text.h"
+#include "storage/write/error_text.h"
 
 struct operation *operation_create(struct sql_service *service, struct sql_call *call)
 {

@@ -20,9 +20,9 @@
 
 #include "protocol/base/mem.h"
 #include "protocol/kafka/record.h"
-#include "storage/completion.h"
 #include "storage/log/rolling.h"
 #include "storage/storage_internal.h"
+#include "storage/write/completion.h"
 
 /* ---- creation and destruction ---------------------------------------------------------------- */
 

@@ -12,7 +12,7 @@
 #include "protocol/base/mem.h"
 #include "protocol/kafka/batch.h"
 #include "protocol/kafka/record.h"
-#include "storage/large_batch.h"
+#include "storage/write/large_batch.h"
 #include "tests/sim/machine/crash.h"
 #include "tests/sim/machine/reading.h"
 

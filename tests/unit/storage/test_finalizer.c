@@ -1,5 +1,5 @@
 /* Finalizing sealed segments, and finding and logging damage to segments and footers. */
-#include "storage/finalizer.h"
+#include "storage/write/finalizer.h"
 
 #include <errno.h>
 #include <inttypes.h>

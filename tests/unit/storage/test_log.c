@@ -9,11 +9,11 @@
 
 #include "protocol/base/mem.h"
 #include "protocol/kafka/record.h"
-#include "storage/large_batch.h"
 #include "storage/put_durability.h"
 #include "storage/segment/file_cache.h"
 #include "storage/segment/index.h"
 #include "storage/storage_internal.h"
+#include "storage/write/large_batch.h"
 #include "tests/test.h"
 #include "tests/unit/storage/storage_test.h"
 

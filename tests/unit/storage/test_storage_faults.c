@@ -7,7 +7,7 @@
 
 #include "protocol/base/mem.h"
 #include "protocol/kafka/batch.h"
-#include "storage/reserve.h"
+#include "storage/write/reserve.h"
 #include "tests/test.h"
 #include "tests/unit/storage/storage_test.h"
 

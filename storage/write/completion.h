@@ -2,8 +2,8 @@
  * completion.h - the effects of a write or sync of the write-ahead log: high watermarks rise, write
  * batches complete, and waiters are called. Only for files in storage/.
  */
-#ifndef STORAGE_COMPLETION_H
-#define STORAGE_COMPLETION_H
+#ifndef STORAGE_WRITE_COMPLETION_H
+#define STORAGE_WRITE_COMPLETION_H
 
 #include <stdint.h>
 

@@ -9,7 +9,7 @@
  * A failed sync stops all writes. After a temporary error, such as a full disk, the job is tried
  * again. A segment that is damaged or can't be read gets no footer before the next start.
  */
-#include "storage/finalizer.h"
+#include "storage/write/finalizer.h"
 
 #include <errno.h>
 #include <inttypes.h>

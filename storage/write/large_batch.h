@@ -13,8 +13,8 @@
  * -EAGAIN until the large batch is committed or cancelled. Then storage calls hooks.space. All
  * functions run on the event loop.
  */
-#ifndef STORAGE_LARGE_BATCH_H
-#define STORAGE_LARGE_BATCH_H
+#ifndef STORAGE_WRITE_LARGE_BATCH_H
+#define STORAGE_WRITE_LARGE_BATCH_H
 
 #include "protocol/base/check.h"
 #include "protocol/kafka/batch.h"

@@ -13,17 +13,17 @@
  * those that are too long. After a kill -9, the kernel may still be writing the pages of these
  * files, and each truncate would have to wait for the disk.
  */
-#include "storage/writeback.h"
+#include "storage/write/writeback.h"
 
 #include <errno.h>
 #include <string.h>
 
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
-#include "storage/error_text.h"
-#include "storage/reserve.h"
 #include "storage/storage_internal.h"
 #include "storage/wal/durability_rules.h"
+#include "storage/write/error_text.h"
+#include "storage/write/reserve.h"
 
 enum { ALLOCATE_STEP_MIN = 64 * 1024, ALLOCATE_STEP_MAX = 32 * 1024 * 1024 };
 

@@ -1,11 +1,11 @@
 /*
  * large_batch_internal.h - the functions of large_batch.c for other files in storage/.
  */
-#ifndef STORAGE_LARGE_BATCH_INTERNAL_H
-#define STORAGE_LARGE_BATCH_INTERNAL_H
+#ifndef STORAGE_WRITE_LARGE_BATCH_INTERNAL_H
+#define STORAGE_WRITE_LARGE_BATCH_INTERNAL_H
 
-#include "storage/large_batch.h"
 #include "storage/wal/wal.h"
+#include "storage/write/large_batch.h"
 
 struct batch_view;
 struct ring_entry;

@@ -12,8 +12,8 @@
  * footer is missing or damaged, it queues the segment again. A damaged segment gets no footer; its
  * damage is logged.
  */
-#ifndef STORAGE_FINALIZER_H
-#define STORAGE_FINALIZER_H
+#ifndef STORAGE_WRITE_FINALIZER_H
+#define STORAGE_WRITE_FINALIZER_H
 
 #include <stdbool.h>
 

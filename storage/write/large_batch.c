@@ -16,7 +16,7 @@
  * If the disk is full, the batch fails. A failed sync of a directory stops all writes. A failed
  * sync of the new file fails only the batch, because the file is then removed.
  */
-#include "storage/large_batch_internal.h"
+#include "storage/write/large_batch_internal.h"
 
 #include <errno.h>
 #include <string.h>

@@ -12,7 +12,7 @@
  * the position that their next batch waits for. Two lists contain the write batches in the order of
  * their lsn, which is also the order in which they complete.
  */
-#include "storage/completion.h"
+#include "storage/write/completion.h"
 
 #include "storage/storage_internal.h"
 #include "storage/wal/durability_rules.h"

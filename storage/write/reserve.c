@@ -1,6 +1,6 @@
 /* See reserve.h. The size of the file is set after its disk blocks are allocated. So if the file is
  * too short, its creation was interrupted, and it is not used as a reserve. */
-#include "storage/reserve.h"
+#include "storage/write/reserve.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -12,8 +12,8 @@
  * reserve is freed for it (reserve.h). Any other error stops all writes. No record is lost then,
  * because the next start replays the write-ahead log.
  */
-#ifndef STORAGE_WRITEBACK_H
-#define STORAGE_WRITEBACK_H
+#ifndef STORAGE_WRITE_WRITEBACK_H
+#define STORAGE_WRITE_WRITEBACK_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -12,8 +12,8 @@
  * again, or the disk has free space for two. If there is no reserve file, the file system does
  * not support fallocate or never had enough space. The broker works without it.
  */
-#ifndef STORAGE_RESERVE_H
-#define STORAGE_RESERVE_H
+#ifndef STORAGE_WRITE_RESERVE_H
+#define STORAGE_WRITE_RESERVE_H
 
 #include <stdbool.h>
 #include <stdint.h>

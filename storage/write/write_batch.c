@@ -16,10 +16,10 @@
 #include <string.h>
 
 #include "protocol/base/mem.h"
-#include "storage/completion.h"
 #include "storage/put_durability.h"
 #include "storage/storage_internal.h"
 #include "storage/wal/durability_rules.h"
+#include "storage/write/completion.h"
 
 /* 1/8 of the write-ahead log's ring buffer is kept free for write batches without records */
 enum { WRITE_BATCH_SPARE_PART = 8 };

@@ -1,5 +1,5 @@
 /* See error_text.h. */
-#include "storage/error_text.h"
+#include "storage/write/error_text.h"
 
 #include <errno.h>
 
