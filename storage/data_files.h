@@ -7,7 +7,7 @@
 
 #include <stdatomic.h>
 
-#include "storage/listing.h"
+#include "storage/recovery/listing.h"
 
 #define DATA_FORMAT_FILE "millrace.format"
 

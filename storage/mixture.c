@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "protocol/base/mem.h"
-#include "storage/checkpoint_file.h"
 #include "storage/manifest.h"
+#include "storage/recovery/checkpoint_file.h"
 #include "storage/storage_internal.h"
 
 static int refuse(struct storage *storage, const char *why)

@@ -18,7 +18,7 @@
 
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
-#include "storage/listing.h"
+#include "storage/recovery/listing.h"
 #include "storage/storage_internal.h"
 #include "storage/wal/durability_rules.h"
 

@@ -8,9 +8,9 @@
 
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
-#include "storage/check.h"
 #include "storage/disk/disk_parents.h"
 #include "storage/manifest.h"
+#include "storage/recovery/check.h"
 
 enum { LINE_SIZE = 4096 };
 

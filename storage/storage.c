@@ -15,7 +15,7 @@
 #include "protocol/text/c_locale.h"
 #include "storage/log/read.h"
 #include "storage/measures.h"
-#include "storage/recovery.h"
+#include "storage/recovery/recovery.h"
 #include "storage/storage_internal.h"
 #include "storage/write/completion.h"
 #include "storage/write/reserve.h"

@@ -7,11 +7,11 @@
 
 #include "storage/aging.h"
 #include "storage/backup.h"
-#include "storage/checkpoint.h"
 #include "storage/compaction.h"
 #include "storage/log/log.h"
 #include "storage/log/producers.h"
 #include "storage/log/transactions.h"
+#include "storage/recovery/checkpoint.h"
 #include "storage/removal.h"
 #include "storage/retention.h"
 #include "storage/segment/file_cache.h"

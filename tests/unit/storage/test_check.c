@@ -1,5 +1,5 @@
 /* Checking a data directory must report all damage, and must not change any file. */
-#include "storage/check.h"
+#include "storage/recovery/check.h"
 
 #include <errno.h>
 #include <inttypes.h>

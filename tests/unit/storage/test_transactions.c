@@ -11,7 +11,7 @@
 #include "protocol/base/crc32c.h"
 #include "protocol/base/mem.h"
 #include "protocol/kafka/record.h"
-#include "storage/checkpoint_file.h"
+#include "storage/recovery/checkpoint_file.h"
 #include "tests/test.h"
 #include "tests/unit/storage/storage_test.h"
 

@@ -7,7 +7,7 @@
 
 #include "protocol/base/bytes.h"
 #include "protocol/base/mem.h"
-#include "storage/checkpoint_file.h"
+#include "storage/recovery/checkpoint_file.h"
 #include "tests/test.h"
 #include "tests/unit/storage/storage_test.h"
 

@@ -10,8 +10,8 @@
  * one. A start uses the valid file with the higher generation. The files are overwritten in place
  * and never truncated, so a new checkpoint needs disk space only if it is larger than its file.
  */
-#ifndef STORAGE_CHECKPOINT_FILE_H
-#define STORAGE_CHECKPOINT_FILE_H
+#ifndef STORAGE_RECOVERY_CHECKPOINT_FILE_H
+#define STORAGE_RECOVERY_CHECKPOINT_FILE_H
 
 #include <stdbool.h>
 #include <stdint.h>

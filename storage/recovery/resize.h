@@ -7,8 +7,8 @@
  * continues in a new file, which replaces the old ones (wal_resize). After a crash, either the old
  * files or the new one are valid.
  */
-#ifndef STORAGE_RESIZE_H
-#define STORAGE_RESIZE_H
+#ifndef STORAGE_RECOVERY_RESIZE_H
+#define STORAGE_RECOVERY_RESIZE_H
 
 #include <stdint.h>
 

@@ -11,8 +11,8 @@
  * the segments, and the segments are synced. Finally the encoded state replaces the older of the
  * two checkpoint files, and the write-ahead log before the position is released.
  */
-#ifndef STORAGE_CHECKPOINT_H
-#define STORAGE_CHECKPOINT_H
+#ifndef STORAGE_RECOVERY_CHECKPOINT_H
+#define STORAGE_RECOVERY_CHECKPOINT_H
 
 #include <stdbool.h>
 #include <stdint.h>

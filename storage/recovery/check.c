@@ -6,7 +6,7 @@
  * If recovery finds damage with which the broker would not start, the check opens the directory
  * again with accept_loss, to check the rest of the data.
  */
-#include "storage/check.h"
+#include "storage/recovery/check.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -16,7 +16,7 @@
 #include "protocol/text/c_locale.h"
 #include "storage/disk/disk_overlay.h"
 #include "storage/log/read.h"
-#include "storage/recovery.h"
+#include "storage/recovery/recovery.h"
 #include "storage/segment/footer.h"
 #include "storage/segment/verify.h"
 #include "storage/storage_internal.h"

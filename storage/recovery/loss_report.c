@@ -1,6 +1,6 @@
 /* See loss_report.h. Lost records are those after damage in the write-ahead log. Their headers are
  * valid, but their payloads may be damaged. So the report uses payloads only for details. */
-#include "storage/loss_report.h"
+#include "storage/recovery/loss_report.h"
 
 #include <assert.h>
 #include <inttypes.h>

@@ -1,7 +1,7 @@
 /* See checkpoint_file.h. If a crash interrupts a write, the checksums of that file do not match its
  * contents. Then the other file is valid, because a file is written only after the other one has
  * become durable. */
-#include "storage/checkpoint_file.h"
+#include "storage/recovery/checkpoint_file.h"
 
 #include <errno.h>
 #include <string.h>

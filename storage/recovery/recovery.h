@@ -12,8 +12,8 @@
  *     DIR/<topic>-<partition>/<20 digits>.log   segments (segment.h)
  *     DIR/<topic>-<partition>/<20 digits>.idx   their footers (footer.h)
  */
-#ifndef STORAGE_RECOVERY_H
-#define STORAGE_RECOVERY_H
+#ifndef STORAGE_RECOVERY_RECOVERY_H
+#define STORAGE_RECOVERY_RECOVERY_H
 
 #include "protocol/base/check.h"
 

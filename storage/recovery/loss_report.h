@@ -2,8 +2,8 @@
  * loss_report.h - counts the records that a start with accept_loss can't recover, and logs for each
  * log and each kind of entry what was lost. Only for files in storage/.
  */
-#ifndef STORAGE_LOSS_REPORT_H
-#define STORAGE_LOSS_REPORT_H
+#ifndef STORAGE_RECOVERY_LOSS_REPORT_H
+#define STORAGE_RECOVERY_LOSS_REPORT_H
 
 #include <stdbool.h>
 #include <stddef.h>

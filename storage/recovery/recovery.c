@@ -21,7 +21,7 @@
  * the size of the write-ahead log, not on the size of the segments. If a start has accepted a loss,
  * it writes a checkpoint at once, because the next start would otherwise find the same damage.
  */
-#include "storage/recovery.h"
+#include "storage/recovery/recovery.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -31,14 +31,14 @@
 
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
-#include "storage/checkpoint_file.h"
 #include "storage/disk/disk_parents.h"
 #include "storage/disk/disk_rewrite.h"
-#include "storage/listing.h"
-#include "storage/loss_report.h"
 #include "storage/manifest.h"
 #include "storage/mixture.h"
-#include "storage/resize.h"
+#include "storage/recovery/checkpoint_file.h"
+#include "storage/recovery/listing.h"
+#include "storage/recovery/loss_report.h"
+#include "storage/recovery/resize.h"
 #include "storage/restore.h"
 #include "storage/storage_internal.h"
 #include "storage/wal/durability_rules.h"

@@ -6,8 +6,8 @@
  * The check blocks its thread until it is complete. It needs memory for the bytes that recovery
  * writes (at most OVERLAY_BYTES_MAX), and for the index of one segment at a time.
  */
-#ifndef STORAGE_CHECK_H
-#define STORAGE_CHECK_H
+#ifndef STORAGE_RECOVERY_CHECK_H
+#define STORAGE_RECOVERY_CHECK_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,6 +1,6 @@
 /* listing.h - the names of the files in a directory. */
-#ifndef STORAGE_LISTING_H
-#define STORAGE_LISTING_H
+#ifndef STORAGE_RECOVERY_LISTING_H
+#define STORAGE_RECOVERY_LISTING_H
 
 #include <stddef.h>
 

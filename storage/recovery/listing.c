@@ -1,5 +1,5 @@
 /* The names of the files in a directory. See listing.h. */
-#include "storage/listing.h"
+#include "storage/recovery/listing.h"
 
 #include "protocol/base/mem.h"
 

@@ -1,5 +1,5 @@
 /* See resize.h. */
-#include "storage/resize.h"
+#include "storage/recovery/resize.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -28,12 +28,12 @@
  *     id u32, first dirty offset u64
  *     count u32 of the segments that it wrote: base offset u64, generation u32
  */
-#include "storage/checkpoint.h"
+#include "storage/recovery/checkpoint.h"
 
 #include <errno.h>
 
 #include "protocol/base/mem.h"
-#include "storage/checkpoint_file.h"
+#include "storage/recovery/checkpoint_file.h"
 #include "storage/storage_internal.h"
 #include "storage/wal/durability_rules.h"
 
