@@ -5,7 +5,7 @@
 #include "broker/control.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
-#include "storage/backup.h"
+#include "storage/backup/backup.h"
 #include "storage/disk/disk_parents.h"
 
 static void respond(struct control_request *request, int status)

@@ -7,9 +7,9 @@
 
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
+#include "storage/backup/manifest.h"
 #include "storage/disk/disk_memory.h"
 #include "storage/disk/disk_parents.h"
-#include "storage/manifest.h"
 #include "storage/recovery/check.h"
 
 static int choose_disk(const struct broker_config *config, struct platform *platform)

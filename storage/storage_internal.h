@@ -6,7 +6,7 @@
 #define STORAGE_STORAGE_INTERNAL_H
 
 #include "storage/aging.h"
-#include "storage/backup.h"
+#include "storage/backup/backup.h"
 #include "storage/compaction.h"
 #include "storage/log/log.h"
 #include "storage/log/producers.h"

@@ -1,7 +1,7 @@
 /*
  * storage.c - `millrace storage check` verifies a data directory without changing it
  * (storage/recovery/check.h), `millrace storage backup` lets the running broker copy its data, and
- * `millrace storage restore` puts such a copy back (storage/restore.h).
+ * `millrace storage restore` puts such a copy back (storage/backup/restore.h).
  *
  * Results of the check are printed as soon as they are found. With --json they are printed as one
  * object at the end. Messages of the recovery go to standard error and, with --json, also into this
@@ -20,9 +20,9 @@
 
 #include "protocol/base/mem.h"
 #include "protocol/text/terminal.h"
+#include "storage/backup/restore.h"
 #include "storage/disk/disk_parents.h"
 #include "storage/recovery/check.h"
-#include "storage/restore.h"
 #include "tools/print_json.h"
 #include "tools/process_request.h"
 

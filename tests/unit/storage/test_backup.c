@@ -1,5 +1,5 @@
 /* A backup of a running storage must open with everything that was acknowledged before it began. */
-#include "storage/backup.h"
+#include "storage/backup/backup.h"
 
 #include <errno.h>
 #include <stdlib.h>

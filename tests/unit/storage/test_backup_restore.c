@@ -1,11 +1,11 @@
 /* A restore that ends at any call must lose nothing, and must succeed when it runs again. */
-#include "storage/restore.h"
+#include "storage/backup/restore.h"
 
 #include <errno.h>
 #include <stdlib.h>
 
 #include "protocol/base/mem.h"
-#include "storage/backup.h"
+#include "storage/backup/backup.h"
 #include "storage/disk/disk_posix.h"
 #include "tests/test.h"
 #include "tests/unit/storage/storage_test.h"

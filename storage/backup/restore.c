@@ -1,5 +1,5 @@
 /* See restore.h. */
-#include "storage/restore.h"
+#include "storage/backup/restore.h"
 
 #include <errno.h>
 #include <stdarg.h>
@@ -8,8 +8,8 @@
 
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
+#include "storage/backup/manifest.h"
 #include "storage/disk/disk_parents.h"
-#include "storage/manifest.h"
 #include "storage/recovery/check.h"
 
 enum { LINE_SIZE = 4096 };

@@ -9,8 +9,8 @@
  * interruption at any point, the same steps lead to the same result. Only restore.new is ever
  * deleted. Everything happens inside DIR, which may be a mount point.
  */
-#ifndef STORAGE_RESTORE_H
-#define STORAGE_RESTORE_H
+#ifndef STORAGE_BACKUP_RESTORE_H
+#define STORAGE_BACKUP_RESTORE_H
 
 #include "storage/platform/platform.h"
 

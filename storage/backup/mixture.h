@@ -5,8 +5,8 @@
  * Each function logs what it finds. It returns 0, -EUCLEAN unless config.accept_loss is set, or
  * another -errno.
  */
-#ifndef STORAGE_MIXTURE_H
-#define STORAGE_MIXTURE_H
+#ifndef STORAGE_BACKUP_MIXTURE_H
+#define STORAGE_BACKUP_MIXTURE_H
 
 #include "protocol/base/check.h"
 

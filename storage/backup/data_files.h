@@ -2,8 +2,8 @@
  * data_files.h - lists, copies and removes the files that hold the data of a directory: for backups
  * and restores. All functions block. Names are relative to the directory, such as "wal/0000.wal".
  */
-#ifndef STORAGE_DATA_FILES_H
-#define STORAGE_DATA_FILES_H
+#ifndef STORAGE_BACKUP_DATA_FILES_H
+#define STORAGE_BACKUP_DATA_FILES_H
 
 #include <stdatomic.h>
 

@@ -1,13 +1,13 @@
 /* See data_files.h. */
-#include "storage/data_files.h"
+#include "storage/backup/data_files.h"
 
 #include <errno.h>
 #include <string.h>
 #include <xxhash.h>
 
 #include "protocol/base/mem.h"
+#include "storage/backup/manifest.h"
 #include "storage/log/log.h"
-#include "storage/manifest.h"
 
 enum { CHUNK_SIZE = 1 << 20 };
 

@@ -5,10 +5,10 @@
  * The file is text. Each file has a line "SIZE HASH NAME". The last line, "end HASH", has the hash
  * of all bytes before it. Hashes are hexadecimal XXH3; that of a file is chained over each MiB.
  */
-#ifndef STORAGE_MANIFEST_H
-#define STORAGE_MANIFEST_H
+#ifndef STORAGE_BACKUP_MANIFEST_H
+#define STORAGE_BACKUP_MANIFEST_H
 
-#include "storage/data_files.h"
+#include "storage/backup/data_files.h"
 
 #define MANIFEST_FILE "millrace.backup"
 

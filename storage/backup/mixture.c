@@ -1,11 +1,11 @@
 /* See mixture.h. */
-#include "storage/mixture.h"
+#include "storage/backup/mixture.h"
 
 #include <errno.h>
 #include <string.h>
 
 #include "protocol/base/mem.h"
-#include "storage/manifest.h"
+#include "storage/backup/manifest.h"
 #include "storage/recovery/checkpoint_file.h"
 #include "storage/storage_internal.h"
 

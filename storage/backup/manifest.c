@@ -1,5 +1,5 @@
 /* See manifest.h. */
-#include "storage/manifest.h"
+#include "storage/backup/manifest.h"
 
 #include <errno.h>
 #include <inttypes.h>

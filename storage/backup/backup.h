@@ -4,8 +4,8 @@
  * The copy has the files that a start finds after a kill -9, so the recovery of storage_open makes
  * it whole. It contains everything that was acknowledged when the backup was requested.
  */
-#ifndef STORAGE_BACKUP_H
-#define STORAGE_BACKUP_H
+#ifndef STORAGE_BACKUP_BACKUP_H
+#define STORAGE_BACKUP_BACKUP_H
 
 #include "storage/storage.h"
 

@@ -10,12 +10,12 @@
  *
  * The manifest and millrace.format follow last (data_files.h).
  */
-#include "storage/backup.h"
+#include "storage/backup/backup.h"
 
 #include <errno.h>
 
 #include "protocol/base/mem.h"
-#include "storage/data_files.h"
+#include "storage/backup/data_files.h"
 #include "storage/disk/disk_parents.h"
 #include "storage/storage_internal.h"
 
