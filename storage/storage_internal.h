@@ -5,15 +5,15 @@
 #ifndef STORAGE_STORAGE_INTERNAL_H
 #define STORAGE_STORAGE_INTERNAL_H
 
-#include "storage/aging.h"
 #include "storage/backup/backup.h"
-#include "storage/compaction.h"
+#include "storage/cleanup/aging.h"
+#include "storage/cleanup/compaction.h"
+#include "storage/cleanup/removal.h"
+#include "storage/cleanup/retention.h"
 #include "storage/log/log.h"
 #include "storage/log/producers.h"
 #include "storage/log/transactions.h"
 #include "storage/recovery/checkpoint.h"
-#include "storage/removal.h"
-#include "storage/retention.h"
 #include "storage/segment/file_cache.h"
 #include "storage/segment/segment.h"
 #include "storage/storage.h"

@@ -1,5 +1,5 @@
 /* Tests each rule of cleaner_filter.h with batches built for it. */
-#include "storage/compaction/cleaner_filter.h"
+#include "storage/cleanup/cleaner_filter.h"
 
 #include <errno.h>
 

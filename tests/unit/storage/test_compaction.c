@@ -1,5 +1,5 @@
 /* Tests compaction.h with complete logs in a storage on the test platform. */
-#include "storage/compaction.h"
+#include "storage/cleanup/compaction.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -1,5 +1,5 @@
 /* Tests the map from keys to their newest offsets. */
-#include "storage/compaction/offset_map.h"
+#include "storage/cleanup/offset_map.h"
 
 #include <stdio.h>
 

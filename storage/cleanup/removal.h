@@ -17,8 +17,8 @@
  * If a new log has the same name as a deleted one, its files are created only after the old
  * directory is removed.
  */
-#ifndef STORAGE_REMOVAL_H
-#define STORAGE_REMOVAL_H
+#ifndef STORAGE_CLEANUP_REMOVAL_H
+#define STORAGE_CLEANUP_REMOVAL_H
 
 #include <stdbool.h>
 #include <stdint.h>

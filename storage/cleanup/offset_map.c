@@ -1,6 +1,6 @@
 /* See offset_map.h. The map uses open addressing with linear probing. At most nine of ten slots are
  * taken, so each search finds the key or a free slot. A zeroed slot is free. */
-#include "storage/compaction/offset_map.h"
+#include "storage/cleanup/offset_map.h"
 
 #include <errno.h>
 #include <string.h>

@@ -1,6 +1,7 @@
 /*
  * cleaner.h - the log cleaner: compacts segments of one log into new segment files. Only
- * storage/compaction.c uses it: that file decides what to compact, and replaces the old segments.
+ * storage/cleanup/compaction.c uses it: that file decides what to compact, and replaces the old
+ * segments.
  *
  * As in Kafka, compaction keeps the newest record of each key. It has three steps:
  *
@@ -17,12 +18,12 @@
  * No other part of the broker uses the new file before compaction.c replaces the group of segments
  * by this file.
  */
-#ifndef STORAGE_COMPACTION_CLEANER_H
-#define STORAGE_COMPACTION_CLEANER_H
+#ifndef STORAGE_CLEANUP_CLEANER_H
+#define STORAGE_CLEANUP_CLEANER_H
 
 #include <stdbool.h>
 
-#include "storage/compaction/cleaner_filter.h"
+#include "storage/cleanup/cleaner_filter.h"
 #include "storage/platform/disk.h"
 #include "storage/platform/work.h"
 #include "storage/segment/footer.h"

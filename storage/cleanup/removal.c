@@ -9,7 +9,7 @@
  * Errors are logged and otherwise ignored, because a file that was not removed only uses disk
  * space.
  */
-#include "storage/removal.h"
+#include "storage/cleanup/removal.h"
 
 #include <errno.h>
 #include <inttypes.h>

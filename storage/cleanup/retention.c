@@ -6,7 +6,7 @@
  * As in Kafka, the active segment is deleted too if all its records are too old, and only records
  * below the high watermark are deleted. aging.h defines the age of a segment.
  */
-#include "storage/retention.h"
+#include "storage/cleanup/retention.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -6,8 +6,8 @@
  * not happen by chance. A client must not be able to find two such keys. So the hash (XXH3-128)
  * depends on a random secret, which is new for each compaction.
  */
-#ifndef STORAGE_COMPACTION_OFFSET_MAP_H
-#define STORAGE_COMPACTION_OFFSET_MAP_H
+#ifndef STORAGE_CLEANUP_OFFSET_MAP_H
+#define STORAGE_CLEANUP_OFFSET_MAP_H
 
 #include <stdbool.h>
 #include <stddef.h>

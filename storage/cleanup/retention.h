@@ -8,8 +8,8 @@
  * the files are removed (removal.h). Another timer removes producers that were not used for a long
  * time (producers.h).
  */
-#ifndef STORAGE_RETENTION_H
-#define STORAGE_RETENTION_H
+#ifndef STORAGE_CLEANUP_RETENTION_H
+#define STORAGE_CLEANUP_RETENTION_H
 
 #include <stdbool.h>
 

@@ -6,7 +6,7 @@
  * follow the batch before it, and its checksum must be right. A damaged batch ends the compaction
  * with -EBADMSG.
  */
-#include "storage/compaction/cleaner.h"
+#include "storage/cleanup/cleaner.h"
 
 #include <errno.h>
 

@@ -14,7 +14,7 @@
  * the batches, reads a marker whose transaction is not open, the log has no more data of this
  * transaction.
  */
-#include "storage/compaction/cleaner_filter.h"
+#include "storage/cleanup/cleaner_filter.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -2,8 +2,8 @@
  * aging.h - the age of segments and of other stored times, for whatever expires. Only for files in
  * storage/; others call storage_age_ms. platform/clock_steps.h has the rules for wrong clocks.
  */
-#ifndef STORAGE_AGING_H
-#define STORAGE_AGING_H
+#ifndef STORAGE_CLEANUP_AGING_H
+#define STORAGE_CLEANUP_AGING_H
 
 #include "storage/platform/clock_steps.h"
 #include "storage/segment/segment.h"

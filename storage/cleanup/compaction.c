@@ -20,7 +20,7 @@
  * The order of the groups matters: a tombstone may be removed from its group only after the older
  * values of its key have been removed from the earlier groups.
  */
-#include "storage/compaction.h"
+#include "storage/cleanup/compaction.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -28,7 +28,7 @@
 #include "protocol/base/mem.h"
 #include "protocol/base/numbers.h"
 #include "protocol/text/c_locale.h"
-#include "storage/compaction/cleaner.h"
+#include "storage/cleanup/cleaner.h"
 #include "storage/log/rolling.h"
 #include "storage/storage_internal.h"
 #include "storage/wal/durability_rules.h"

@@ -17,7 +17,7 @@
  *
  * A log is cleaned when its dirty ratio is above min.cleanable.dirty.ratio, or when it has dirty
  * records older than max.compaction.lag.ms. The cleaning of one log is called a round. One round
- * runs at a time, in slices in the worker pool (compaction/cleaner.h), at most at
+ * runs at a time, in slices in the worker pool (cleanup/cleaner.h), at most at
  * log.cleaner.io.max.bytes.per.second.
  *
  * A put of kind STORE_SEGMENTS replaces a group of segments by one new segment, or by none. The key
@@ -36,8 +36,8 @@
  * If a log is damaged or can't be read, the cleaner logs an error and does not clean this log again
  * before the next start. Temporary errors, such as a full disk, only postpone the cleaning.
  */
-#ifndef STORAGE_COMPACTION_H
-#define STORAGE_COMPACTION_H
+#ifndef STORAGE_CLEANUP_COMPACTION_H
+#define STORAGE_CLEANUP_COMPACTION_H
 
 #include <stdbool.h>
 

@@ -1,5 +1,5 @@
 /* See aging.h. */
-#include "storage/aging.h"
+#include "storage/cleanup/aging.h"
 
 #include <inttypes.h>
 

@@ -25,8 +25,8 @@
  * Unlike Kafka, a tombstone from `mapped_end` on gets no delete horizon yet: this compaction has
  * not removed the older records of its key.
  */
-#ifndef STORAGE_COMPACTION_CLEANER_FILTER_H
-#define STORAGE_COMPACTION_CLEANER_FILTER_H
+#ifndef STORAGE_CLEANUP_CLEANER_FILTER_H
+#define STORAGE_CLEANUP_CLEANER_FILTER_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -35,7 +35,7 @@
 #include "protocol/kafka/batch.h"
 #include "protocol/kafka/compress.h"
 #include "protocol/kafka/record.h"
-#include "storage/compaction/offset_map.h"
+#include "storage/cleanup/offset_map.h"
 #include "storage/platform/clock_steps.h"
 
 /* Limit for the decompressed records of one batch. A larger batch fails with -E2BIG. */
