@@ -211,7 +211,7 @@ broker_dep = declare_dependency(link_with: broker_lib,
 
 # libmillrace, the broker for other programs: see library/README.md.
 exports = meson.current_source_dir() / 'library/exports.map'
-millrace_parts = [broker_lib, processors_lib, sql_lib, sql_formats_lib, storage_lib, protocol_lib]
+millrace_parts = [broker_lib, processors_lib, sql_lib, remote_lib, storage_lib, protocol_lib]
 millrace_library = shared_library('millrace', link_whole: millrace_parts, link_depends: exports,
   link_args: ['-Wl,--version-script=' + exports, '-Wl,-z,nodelete'], version: '0.1.0', soversion: '0',
   dependencies: [uv_dep, uring_dep, xxhash_dep, threads_dep, jansson_dep, http_parser_dep, pcre2_dep, sqlite_dep,

@@ -5,6 +5,7 @@ install_headers('include/millrace/processor.h', 'include/millrace/processor.hpp'
 subdir('isolation')
 math_dep = cc.find_library('m', required: false)
 pcre2_dep = dependency('libpcre2-8')
+subdir('remote')
 subdir('sql')
 processors_sources = isolation_sources + files(
   'plugin/internal_topics.c',

@@ -32,7 +32,6 @@ storage_sources = files(
   'log/transactions.c',
   'platform/clock.c',
   'platform/clock_steps.c',
-  'platform/http_client.c',
   'platform/log_line.c',
   'platform/platform.c',
   'platform/timers.c',

@@ -3,10 +3,10 @@
 
 #include <errno.h>
 
+#include "processors/remote/http_client.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
 #include "storage/disk/read_file.h"
-#include "storage/platform/http_client.h"
 
 enum {
     ERROR_SIZE = 300,

@@ -1,6 +1,5 @@
 # SQL: see README.md.
 sqlite_dep = dependency('sqlite3')
-subdir('formats')
 sql_lib = static_library('sql',
   'adhoc/file.c',
   'adhoc/group_table.c',
@@ -20,7 +19,6 @@ sql_lib = static_library('sql',
   'adhoc/sqlite_table.c',
   'adhoc/sqlite_text.c',
   'adhoc/text_rows.c',
-  'explain.c',
   'language/bind_expr.c',
   'language/bind_from.c',
   'language/bind_group.c',
@@ -75,7 +73,8 @@ sql_lib = static_library('sql',
   'rows/reader.c',
   'rows/writer.c',
   'rows/written.c',
+  'explain.c',
   include_directories: root_include, c_args: coverage_args,
-  dependencies: [protocol_dep, sql_formats_dep, xxhash_dep, pcre2_dep, sqlite_dep, math_dep])
+  dependencies: [protocol_dep, remote_dep, xxhash_dep, pcre2_dep, sqlite_dep, math_dep])
 sql_dep = declare_dependency(link_with: sql_lib, include_directories: root_include,
-  dependencies: [protocol_dep, sql_formats_dep, xxhash_dep, pcre2_dep, sqlite_dep, math_dep])
+  dependencies: [protocol_dep, remote_dep, xxhash_dep, pcre2_dep, sqlite_dep, math_dep])

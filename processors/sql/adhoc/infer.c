@@ -3,9 +3,9 @@
 
 #include <errno.h>
 
+#include "processors/remote/registry.h"
 #include "processors/sql/adhoc/rows.h"
 #include "processors/sql/adhoc/shape.h"
-#include "processors/sql/formats/registry.h"
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/words.h"
 #include "protocol/base/mem.h"

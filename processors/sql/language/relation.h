@@ -18,7 +18,7 @@ enum sql_relation_kind {
 
 enum sql_format { FORMAT_JSON, FORMAT_DELIMITED, FORMAT_RAW, FORMAT_AVRO, FORMAT_PROTOBUF };
 
-/* Whether records begin with the id of their schema: see formats/registry.h. */
+/* Whether records begin with the id of their schema: see remote/registry.h. */
 enum sql_framing {
     FRAMING_ANY, /* read both forms, and write records without an id */
     FRAMING_NEVER,

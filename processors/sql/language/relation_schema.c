@@ -7,7 +7,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "processors/sql/formats/registry.h"
+#include "processors/remote/registry.h"
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/relation.h"
 #include "protocol/base/mem.h"

@@ -5,7 +5,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "processors/sql/formats/registry.h"
+#include "processors/remote/registry.h"
 #include "protocol/formats/avro/avro.h"
 #include "protocol/formats/protobuf/protobuf.h"
 

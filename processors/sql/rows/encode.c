@@ -5,7 +5,7 @@
 #include <math.h>
 #include <stdio.h>
 
-#include "processors/sql/formats/registry.h"
+#include "processors/remote/registry.h"
 #include "processors/sql/language/words.h"
 #include "processors/sql/rows/writer.h"
 #include "processors/sql/rows/written.h"

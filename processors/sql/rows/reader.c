@@ -5,7 +5,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "processors/sql/formats/registry.h"
+#include "processors/remote/registry.h"
 #include "processors/sql/rows/decode.h"
 #include "protocol/base/mem.h"
 #include "protocol/formats/json/json.h"

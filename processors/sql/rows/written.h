@@ -12,7 +12,7 @@
 #ifndef SQL_WRITTEN_H
 #define SQL_WRITTEN_H
 
-#include "processors/sql/formats/registry.h"
+#include "processors/remote/registry.h"
 #include "processors/sql/language/relation.h"
 
 /* Return whether the schema of written records comes from the registry. If the relation has both a

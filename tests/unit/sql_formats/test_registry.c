@@ -1,5 +1,5 @@
 /* The client of a schema registry, with a small registry on a thread of the test. */
-#include "processors/sql/formats/registry.h"
+#include "processors/remote/registry.h"
 
 #include <errno.h>
 

@@ -4,8 +4,8 @@
  * The library is loaded when it is first needed, so a broker that fetches nothing starts faster and
  * works without it. Redirects are not followed, and proxies of the environment are not used.
  */
-#ifndef STORAGE_PLATFORM_HTTP_CLIENT_H
-#define STORAGE_PLATFORM_HTTP_CLIENT_H
+#ifndef PROCESSORS_REMOTE_HTTP_CLIENT_H
+#define PROCESSORS_REMOTE_HTTP_CLIENT_H
 
 #include <stdatomic.h>
 

@@ -2,7 +2,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "processors/sql/formats/registry.h"
+#include "processors/remote/registry.h"
 #include "protocol/base/varint.h"
 #include "protocol/formats/avro/avro.h"
 #include "protocol/formats/output.h"

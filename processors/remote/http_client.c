@@ -1,5 +1,5 @@
 /* Calls libcurl. See http_client.h. */
-#include "storage/platform/http_client.h"
+#include "processors/remote/http_client.h"
 
 #include <dlfcn.h>
 #include <errno.h>

@@ -7,13 +7,14 @@
  * A schema can refer to others: types of Avro, imports of Protobuf. They are fetched first, each
  * after those that it needs itself, which is the order that avro_schema_parse wants.
  */
-#include "processors/sql/formats/registry.h"
+#include "processors/remote/registry.h"
 
 #include <errno.h>
 #include <pthread.h>
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "processors/remote/http_client.h"
 #include "protocol/base/arena.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/tree.h"
@@ -22,7 +23,6 @@
 #include "protocol/formats/json/json_read.h"
 #include "protocol/formats/protobuf/protobuf.h"
 #include "storage/platform/clock.h"
-#include "storage/platform/http_client.h"
 
 enum {
     FAILURES = 64,

@@ -10,8 +10,8 @@
  * REGISTRY_TIMEOUT_MS, so do not call them on the loop's thread. Messages never contain the
  * password.
  */
-#ifndef SQL_FORMATS_REGISTRY_H
-#define SQL_FORMATS_REGISTRY_H
+#ifndef PROCESSORS_REMOTE_REGISTRY_H
+#define PROCESSORS_REMOTE_REGISTRY_H
 
 #include <stdatomic.h>
 
