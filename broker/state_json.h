@@ -14,7 +14,7 @@
 
 #include <jansson.h>
 
-#include "processors/task/store_read.h"
+#include "processors/state/store_read.h"
 
 json_t *state_row_json(const struct state_row *row);
 /* Set the member `name` to the bytes as text, or `name`_base64 if they are not text. */

@@ -2,7 +2,7 @@
  * repartition.h - moves the rows of a stopped processor to more tasks. growth.h decides when.
  *
  *  1. Read a part of the rows, and of the records in the new partitions, to find out which hash the
- *     producers use (task/home.h).
+ *     producers use (state/home.h).
  *  2. Add the missing partitions of the changelogs, and store where the old rows end.
  *  3. Read the old rows, and append each to the changelog of the task that gets its key. Rows that
  *     stay are written again, too. So the new state does not depend on anything before it.

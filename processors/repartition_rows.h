@@ -6,7 +6,7 @@
 #define PROCESSORS_REPARTITION_ROWS_H
 
 #include "processors/engine.h"
-#include "processors/task/home.h"
+#include "processors/state/home.h"
 
 enum {
     ROWS_INPUT = INT32_MAX,       /* rows_part.store of an input partition */

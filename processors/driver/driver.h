@@ -18,7 +18,7 @@
 #include <stdint.h>
 
 #include "processors/include/millrace/processor.h"
-#include "processors/task/store_read.h"
+#include "processors/state/store_read.h"
 #include "protocol/kafka/record.h"
 
 enum { DRIVER_PARTITIONS_MAX = 10000, DRIVER_REASON_SIZE = 1024 };

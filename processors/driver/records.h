@@ -14,7 +14,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "processors/task/partition_clock.h"
+#include "processors/state/partition_clock.h"
 #include "protocol/base/bytes.h"
 #include "protocol/kafka/record.h"
 

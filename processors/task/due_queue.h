@@ -13,8 +13,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "processors/state/undo_log.h"
 #include "processors/task/kv_table.h"
-#include "processors/task/undo_log.h"
 
 struct due_item {
     int64_t at;

@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "processors/task/home.h"
+#include "processors/state/home.h"
 #include "processors/task/kv_table.h"
 
 /* ---- stores ---------------------------------------------------------------------------------- */

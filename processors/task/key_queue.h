@@ -14,8 +14,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "processors/state/store.h"
 #include "processors/task/row_queue.h"
-#include "processors/task/store.h"
 
 /* The window of a key that closes first. */
 struct key_window {

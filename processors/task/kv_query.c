@@ -4,8 +4,8 @@
  * The slots of the index are sorted by the hashes of the keys, whatever its size is. So the cursor
  * is the hash from which rows are missing, and rows with equal hashes come in one call.
  */
+#include "processors/state/store_read.h"
 #include "processors/task/kv_row.h"
-#include "processors/task/store_read.h"
 
 enum { EMPTY_SLOTS = 16 }; /* looking at so many slots without a row is like looking at one row */
 

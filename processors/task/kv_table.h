@@ -21,8 +21,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "processors/task/blocks.h"
-#include "processors/task/store.h"
+#include "processors/state/blocks.h"
+#include "processors/state/store.h"
 #include "protocol/base/bytes.h"
 #include "protocol/base/check.h"
 

@@ -13,7 +13,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "processors/task/undo_log.h"
+#include "processors/state/undo_log.h"
 #include "protocol/base/bytes.h"
 #include "protocol/base/check.h"
 #include "protocol/kafka/record.h"

@@ -7,7 +7,7 @@
 #ifndef PROCESSORS_TASK_QUERY_H
 #define PROCESSORS_TASK_QUERY_H
 
-#include "processors/task/store_read.h"
+#include "processors/state/store_read.h"
 
 /* Limits of one call, so that it delays the task by less than a few milliseconds. */
 enum {

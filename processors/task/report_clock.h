@@ -12,8 +12,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "processors/task/partition_clock.h"
-#include "processors/task/undo_log.h"
+#include "processors/state/partition_clock.h"
+#include "processors/state/undo_log.h"
 #include "processors/task/window_store.h"
 
 #define REPORT_CLOCK_NEW ((struct report_clock){ .at = TASK_NO_TIME })

@@ -12,7 +12,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "processors/task/store.h"
+#include "processors/state/store.h"
 
 /* Refers to a row. It is valid until the row is removed. */
 typedef uint32_t row_ref;

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "processors/task/store.h"
+#include "processors/state/store.h"
 #include "protocol/base/mem.h"
 
 enum { INDEX_SMALLEST = 64 };

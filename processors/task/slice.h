@@ -12,7 +12,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "processors/task/store.h"
+#include "processors/state/store.h"
 #include "protocol/base/bytes.h"
 
 struct slice_acc {

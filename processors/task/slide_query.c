@@ -5,8 +5,8 @@
  */
 #include <xxhash.h>
 
+#include "processors/state/store_read.h"
 #include "processors/task/slides.h"
-#include "processors/task/store_read.h"
 
 enum { CURSOR_KEY, CURSOR_TIME, RESULT_EFFORT = 8 };
 

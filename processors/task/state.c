@@ -3,7 +3,7 @@
 
 #include <errno.h>
 
-#include "processors/task/home.h"
+#include "processors/state/home.h"
 #include "protocol/base/mem.h"
 
 /* ---- saving ---------------------------------------------------------------------------------- */

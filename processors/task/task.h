@@ -63,6 +63,7 @@
 #include <stdint.h>
 
 #include "processors/plugin/settings.h"
+#include "processors/state/undo_log.h"
 #include "processors/task/checkpoint.h"
 #include "processors/task/input_reader.h"
 #include "processors/task/kv_table.h"
@@ -71,7 +72,6 @@
 #include "processors/task/query.h"
 #include "processors/task/timed_table.h"
 #include "processors/task/timers.h"
-#include "processors/task/undo_log.h"
 #include "processors/task/window_store.h"
 #include "protocol/base/arena.h"
 #include "protocol/kafka/compress.h"

@@ -8,7 +8,7 @@
  */
 #include <errno.h>
 
-#include "processors/task/partition_clock.h"
+#include "processors/state/partition_clock.h"
 #include "processors/task/row_tree.h"
 #include "processors/task/timed_table.h"
 

@@ -11,8 +11,8 @@
  */
 #include <xxhash.h>
 
+#include "processors/state/store_read.h"
 #include "processors/task/row_tree.h"
-#include "processors/task/store_read.h"
 #include "processors/task/timed_table.h"
 
 enum { CURSOR_PLACE, CURSOR_TIME, CURSOR_NUMBER, HASH_BITS = 32 };

@@ -15,7 +15,7 @@
 #include <errno.h>
 #include <xxhash.h>
 
-#include "processors/task/partition_clock.h"
+#include "processors/state/partition_clock.h"
 #include "processors/task/row_tree.h"
 #include "protocol/base/mem.h"
 

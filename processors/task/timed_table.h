@@ -17,8 +17,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "processors/state/store.h"
 #include "processors/task/row_log.h"
-#include "processors/task/store.h"
 #include "protocol/base/tree.h"
 
 /* A key, in a hash table with linear probing. */

@@ -19,9 +19,9 @@
 #include <xxhash.h>
 
 #include "processors/include/millrace/processor.h"
+#include "processors/state/store_read.h"
 #include "processors/task/due_queue.h"
 #include "processors/task/kv_table.h"
-#include "processors/task/store_read.h"
 #include "protocol/base/mem.h"
 
 enum { OUTDATED_MIN = 64 };

@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "processors/task/store.h"
+#include "processors/state/store.h"
 
 enum { TIMER_CLOCKS = 2, TIMER_NAME_HEAD = 11, TIMER_KEY_MAX = STORE_KEY_MAX - TIMER_NAME_HEAD };
 

@@ -9,7 +9,7 @@
 #include <string.h>
 #include <xxhash.h>
 
-#include "processors/task/store_read.h"
+#include "processors/state/store_read.h"
 #include "processors/task/window_value.h"
 #include "processors/task/windows.h"
 

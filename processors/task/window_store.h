@@ -16,9 +16,9 @@
 
 #include "processors/include/millrace/processor.h"
 #include "processors/plugin/settings.h"
+#include "processors/state/partition_clock.h"
+#include "processors/state/store.h"
 #include "processors/task/kv_table.h"
-#include "processors/task/partition_clock.h"
-#include "processors/task/store.h"
 
 #define WINDOWS_NONE_CLOSED INT64_MIN
 

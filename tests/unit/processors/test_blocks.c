@@ -1,5 +1,5 @@
 /* Allocates and frees blocks in random order, and checks their contents. */
-#include "processors/task/blocks.h"
+#include "processors/state/blocks.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/random.h"
 #include "tests/test.h"

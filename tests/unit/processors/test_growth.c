@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "processors/task/home.h"
+#include "processors/state/home.h"
 #include "protocol/base/mem.h"
 #include "tests/sim/processors/engine.h"
 #include "tests/test.h"

@@ -1,5 +1,5 @@
 /* Tests which timestamps move the time of a partition. */
-#include "processors/task/partition_clock.h"
+#include "processors/state/partition_clock.h"
 
 #include "tests/test.h"
 

@@ -1,6 +1,6 @@
 /* test_store_read.c - reading the rows of all kinds of stores in many short calls, while the stores
  * change. */
-#include "processors/task/store_read.h"
+#include "processors/state/store_read.h"
 
 #include "processors/task/kv_table.h"
 #include "processors/task/timed_table.h"

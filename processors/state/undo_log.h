@@ -7,8 +7,8 @@
  * watermark, the counters and the positions in the inputs are not in this log; undo_write_batch in
  * task.c resets them. An undo log belongs to one task and is used on the thread that runs the task.
  */
-#ifndef PROCESSORS_UNDO_LOG_H
-#define PROCESSORS_UNDO_LOG_H
+#ifndef PROCESSORS_STATE_UNDO_LOG_H
+#define PROCESSORS_STATE_UNDO_LOG_H
 
 #include <stddef.h>
 #include <stdint.h>

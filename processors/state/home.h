@@ -5,8 +5,8 @@
  * most other clients, CRC-32 by default in librdkafka. Both hashes are kept, because the producers'
  * choice is not known.
  */
-#ifndef PROCESSORS_TASK_HOME_H
-#define PROCESSORS_TASK_HOME_H
+#ifndef PROCESSORS_STATE_HOME_H
+#define PROCESSORS_STATE_HOME_H
 
 #include <stdint.h>
 

@@ -5,8 +5,8 @@
  * chunks have huge pages. Free blocks that are neighbours are joined, and a chunk without blocks is
  * freed. A block takes 4 bytes more than its own size, together rounded up to 8.
  */
-#ifndef PROCESSORS_TASK_BLOCKS_H
-#define PROCESSORS_TASK_BLOCKS_H
+#ifndef PROCESSORS_STATE_BLOCKS_H
+#define PROCESSORS_STATE_BLOCKS_H
 
 #include <stddef.h>
 #include <stdint.h>

@@ -1,5 +1,5 @@
 /* The undo log. See undo_log.h. */
-#include "processors/task/undo_log.h"
+#include "processors/state/undo_log.h"
 
 #include "protocol/base/check.h"
 

@@ -15,7 +15,7 @@
  * again and again does not need a new chunk each time. When there is no block left, all memory is
  * freed.
  */
-#include "processors/task/blocks.h"
+#include "processors/state/blocks.h"
 
 #include <stdbool.h>
 #include <string.h>

@@ -13,8 +13,8 @@
  * The first timestamp of a partition is unconfirmed, too. The rule uses nothing but the records, so
  * the partition has the same times whenever it is read.
  */
-#ifndef PROCESSORS_PARTITION_CLOCK_H
-#define PROCESSORS_PARTITION_CLOCK_H
+#ifndef PROCESSORS_STATE_PARTITION_CLOCK_H
+#define PROCESSORS_STATE_PARTITION_CLOCK_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,9 +1,9 @@
 /* Hashes of record keys. See home.h. */
-#include "processors/task/home.h"
+#include "processors/state/home.h"
 
 #include <zlib.h>
 
-#include "processors/task/store.h"
+#include "processors/state/store.h"
 #include "protocol/base/murmur2.h"
 
 uint64_t home_hash(struct bytes record_key)

@@ -13,13 +13,13 @@
  *     windows, sessions, slides            MR_STORE_WINDOW* by the kind of window    window_store.h
  *     timers                               the timers of the task                    timers.h
  */
-#ifndef PROCESSORS_TASK_STORE_H
-#define PROCESSORS_TASK_STORE_H
+#ifndef PROCESSORS_STATE_STORE_H
+#define PROCESSORS_STATE_STORE_H
 
 #include <stddef.h>
 #include <stdint.h>
 
-#include "processors/task/undo_log.h"
+#include "processors/state/undo_log.h"
 #include "protocol/base/bytes.h"
 #include "protocol/base/check.h"
 

@@ -6,8 +6,8 @@
  * exceptions: if the task is restored during the read, rows can be missing or come twice; and a
  * late record can hide its key in a hopping window.
  */
-#ifndef PROCESSORS_TASK_STORE_READ_H
-#define PROCESSORS_TASK_STORE_READ_H
+#ifndef PROCESSORS_STATE_STORE_READ_H
+#define PROCESSORS_STATE_STORE_READ_H
 
 #include <stdbool.h>
 #include <stddef.h>
