@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "processors/state/home.h"
-#include "processors/task/kv_table.h"
+#include "processors/state/tables/kv_table.h"
 
 /* ---- stores ---------------------------------------------------------------------------------- */
 

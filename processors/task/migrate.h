@@ -12,8 +12,8 @@
 #define PROCESSORS_TASK_MIGRATE_H
 
 #include "processors/include/millrace/processor.h"
+#include "processors/state/tables/kv_table.h"
 #include "processors/task/checkpoint.h"
-#include "processors/task/kv_table.h"
 #include "processors/task/window_store.h"
 #include "protocol/base/arena.h"
 

@@ -16,10 +16,10 @@
 #include <xxhash.h>
 
 #include "processors/state/store_read.h"
-#include "processors/task/key_queue.h"
-#include "processors/task/kv_table.h"
+#include "processors/state/tables/key_queue.h"
+#include "processors/state/tables/kv_table.h"
+#include "processors/state/tables/row_queue.h"
 #include "processors/task/report_clock.h"
-#include "processors/task/row_queue.h"
 #include "processors/task/session_list.h"
 #include "processors/task/window_value.h"
 #include "protocol/base/mem.h"

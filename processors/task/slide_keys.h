@@ -8,7 +8,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "processors/task/kv_table.h"
+#include "processors/state/tables/kv_table.h"
 #include "processors/task/slide_series.h"
 
 struct slides;

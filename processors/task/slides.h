@@ -22,9 +22,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "processors/task/key_queue.h"
+#include "processors/state/tables/key_queue.h"
+#include "processors/state/tables/row_queue.h"
 #include "processors/task/report_clock.h"
-#include "processors/task/row_queue.h"
 #include "processors/task/slide_keys.h"
 #include "processors/task/window_store.h"
 

@@ -1,7 +1,7 @@
 /* tables.c - applies the records of table inputs to their stores. */
 #include "processors/task/step.h"
 
-#include "processors/task/kv_table.h"
+#include "processors/state/tables/kv_table.h"
 
 /* Apply one record of a table. Returns false if its key is null or too long. */
 static bool apply(struct task *task, const struct task_input *input, const struct store_row *row)

@@ -32,7 +32,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "processors/task/kv_table.h"
+#include "processors/state/tables/kv_table.h"
 #include "processors/task/step.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"

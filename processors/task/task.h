@@ -63,15 +63,15 @@
 #include <stdint.h>
 
 #include "processors/plugin/settings.h"
+#include "processors/state/tables/kv_table.h"
+#include "processors/state/tables/timed_table.h"
+#include "processors/state/tables/timers.h"
 #include "processors/state/undo_log.h"
 #include "processors/task/checkpoint.h"
 #include "processors/task/input_reader.h"
-#include "processors/task/kv_table.h"
 #include "processors/task/migrate.h"
 #include "processors/task/outputs.h"
 #include "processors/task/query.h"
-#include "processors/task/timed_table.h"
-#include "processors/task/timers.h"
 #include "processors/task/window_store.h"
 #include "protocol/base/arena.h"
 #include "protocol/kafka/compress.h"

@@ -18,7 +18,7 @@
 #include "processors/plugin/settings.h"
 #include "processors/state/partition_clock.h"
 #include "processors/state/store.h"
-#include "processors/task/kv_table.h"
+#include "processors/state/tables/kv_table.h"
 
 #define WINDOWS_NONE_CLOSED INT64_MIN
 

@@ -1,8 +1,8 @@
 /* Compares a due_queue with an array, while items are added, dropped, taken and put back; and a
  * row_queue, while rows get earlier times and are dropped. */
-#include "processors/task/due_queue.h"
+#include "processors/state/tables/due_queue.h"
 
-#include "processors/task/row_queue.h"
+#include "processors/state/tables/row_queue.h"
 #include "protocol/base/random.h"
 #include "tests/test.h"
 

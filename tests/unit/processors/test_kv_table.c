@@ -4,7 +4,7 @@
 #include <malloc.h>
 #include <stdio.h>
 
-#include "processors/task/kv_table.h"
+#include "processors/state/tables/kv_table.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/random.h"
 #include "tests/test.h"

@@ -2,9 +2,9 @@
  * change. */
 #include "processors/state/store_read.h"
 
-#include "processors/task/kv_table.h"
-#include "processors/task/timed_table.h"
-#include "processors/task/timers.h"
+#include "processors/state/tables/kv_table.h"
+#include "processors/state/tables/timed_table.h"
+#include "processors/state/tables/timers.h"
 #include "processors/task/window_store.h"
 #include "protocol/base/random.h"
 #include "tests/test.h"

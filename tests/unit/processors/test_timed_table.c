@@ -1,6 +1,6 @@
 /* Compares a timed table with an array of all values that were ever added. Changes, undo, write
  * batches, expiry, scans and restarts come in random order. */
-#include "processors/task/timed_table.h"
+#include "processors/state/tables/timed_table.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -3,7 +3,7 @@
 #include <errno.h>
 
 #include "processors/include/millrace/processor.h"
-#include "processors/task/timers.h"
+#include "processors/state/tables/timers.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/random.h"
 #include "tests/test.h"

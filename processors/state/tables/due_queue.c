@@ -1,5 +1,5 @@
 /* The queue of rows that are due. See due_queue.h. */
-#include "processors/task/due_queue.h"
+#include "processors/state/tables/due_queue.h"
 
 #include <stdbool.h>
 

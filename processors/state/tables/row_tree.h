@@ -5,12 +5,12 @@
  * binary tree that is balanced by priorities. The priority of a row is a hash of its time and
  * number, so the same rows always have the same tree. A tree is known by its root.
  */
-#ifndef PROCESSORS_TASK_ROW_TREE_H
-#define PROCESSORS_TASK_ROW_TREE_H
+#ifndef PROCESSORS_STATE_TABLES_ROW_TREE_H
+#define PROCESSORS_STATE_TABLES_ROW_TREE_H
 
 #include <stdint.h>
 
-#include "processors/task/row_log.h"
+#include "processors/state/tables/row_log.h"
 
 /* Insert a row. No row with the same time and number may be in the tree. */
 void row_tree_insert(const struct row_log *log, row_ref *root, row_ref ref);

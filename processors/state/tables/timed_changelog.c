@@ -9,8 +9,8 @@
 #include <errno.h>
 
 #include "processors/state/partition_clock.h"
-#include "processors/task/row_tree.h"
-#include "processors/task/timed_table.h"
+#include "processors/state/tables/row_tree.h"
+#include "processors/state/tables/timed_table.h"
 
 enum {
     LOG_FACTOR = 2,

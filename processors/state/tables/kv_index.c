@@ -9,7 +9,7 @@
 #define XXH_INLINE_ALL /* the keys are short, so a call would take a large share of the time */
 #include <xxhash.h>
 
-#include "processors/task/kv_row.h"
+#include "processors/state/tables/kv_row.h"
 #include "protocol/base/mem.h"
 
 enum {

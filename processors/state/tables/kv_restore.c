@@ -7,7 +7,7 @@
  */
 #include <errno.h>
 
-#include "processors/task/kv_row.h"
+#include "processors/state/tables/kv_row.h"
 
 /* Replace the content of an existing row by that of a new block. */
 static void restore_again(struct kv_table *table, struct kv_slot *slot, block_ref ref)

@@ -21,7 +21,7 @@
  * If only few rows change after all rows were written in one run, a restart once reads up to
  * LOG_FACTOR + 2 records for each row.
  */
-#include "processors/task/kv_row.h"
+#include "processors/state/tables/kv_row.h"
 #include "protocol/base/mem.h"
 
 enum {

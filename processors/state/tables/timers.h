@@ -4,8 +4,8 @@
  * A changelog record has the name of a timer as its key (u16 clock | i64 tag | u8 1 and the key's
  * bytes, or u8 0 for a null key; integers are big-endian) and its time (i64) as its value.
  */
-#ifndef PROCESSORS_TASK_TIMERS_H
-#define PROCESSORS_TASK_TIMERS_H
+#ifndef PROCESSORS_STATE_TABLES_TIMERS_H
+#define PROCESSORS_STATE_TABLES_TIMERS_H
 
 #include <stdbool.h>
 #include <stdint.h>

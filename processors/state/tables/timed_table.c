@@ -10,13 +10,13 @@
  * same time. Then `expire` looks at them and frees the segment. A segment can have a few rows with
  * later times. They don't delay the others for long: see check_time.
  */
-#include "processors/task/timed_table.h"
+#include "processors/state/tables/timed_table.h"
 
 #include <errno.h>
 #include <xxhash.h>
 
 #include "processors/state/partition_clock.h"
-#include "processors/task/row_tree.h"
+#include "processors/state/tables/row_tree.h"
 #include "protocol/base/mem.h"
 
 enum { SLOTS_SMALLEST = 64, CHANGE_OVERHEAD = 24 };

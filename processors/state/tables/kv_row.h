@@ -5,12 +5,12 @@
  * the write batch ends, the old block stays, because an undo may need it, and refers to the new
  * one.
  */
-#ifndef PROCESSORS_TASK_KV_ROW_H
-#define PROCESSORS_TASK_KV_ROW_H
+#ifndef PROCESSORS_STATE_TABLES_KV_ROW_H
+#define PROCESSORS_STATE_TABLES_KV_ROW_H
 
 #include <string.h>
 
-#include "processors/task/kv_table.h"
+#include "processors/state/tables/kv_table.h"
 
 struct kv_row {
     int64_t time;

@@ -13,15 +13,15 @@
  * Undoing a change can restore an earlier time, or a timer whose item was dropped. So each change
  * of an existing timer adds an entry to the undo log that adds the item again if it is missing.
  */
-#include "processors/task/timers.h"
+#include "processors/state/tables/timers.h"
 
 #include <errno.h>
 #include <xxhash.h>
 
 #include "processors/include/millrace/processor.h"
 #include "processors/state/store_read.h"
-#include "processors/task/due_queue.h"
-#include "processors/task/kv_table.h"
+#include "processors/state/tables/due_queue.h"
+#include "processors/state/tables/kv_table.h"
 #include "protocol/base/mem.h"
 
 enum { OUTDATED_MIN = 64 };

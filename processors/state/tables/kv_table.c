@@ -5,11 +5,11 @@
  * copied to `before`. Otherwise the row gets another block, and the old one stays until the write
  * batch ends. A deleted row stays, too, until kv_table_clear_changes.
  */
-#include "processors/task/kv_table.h"
+#include "processors/state/tables/kv_table.h"
 
 #include <errno.h>
 
-#include "processors/task/kv_row.h"
+#include "processors/state/tables/kv_row.h"
 #include "protocol/base/mem.h"
 
 struct kv_place {

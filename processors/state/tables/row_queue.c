@@ -1,5 +1,5 @@
 /* A queue with one valid item for each row. See row_queue.h. */
-#include "processors/task/row_queue.h"
+#include "processors/state/tables/row_queue.h"
 
 #include <stdbool.h>
 #include <stdlib.h>

@@ -4,8 +4,8 @@
  * For scans of keys, a tree has a copy of every key. The first such scan builds it, so a table
  * whose keys are never scanned has no tree.
  */
-#include "processors/task/row_tree.h"
-#include "processors/task/timed_table.h"
+#include "processors/state/tables/row_tree.h"
+#include "processors/state/tables/timed_table.h"
 #include "protocol/base/mem.h"
 
 /* ---- the keys in order ----------------------------------------------------------------------- */

@@ -1,5 +1,5 @@
 /* The memory of a timed table. See row_log.h. */
-#include "processors/task/row_log.h"
+#include "processors/state/tables/row_log.h"
 
 #include "protocol/base/mem.h"
 

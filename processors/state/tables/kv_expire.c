@@ -7,7 +7,7 @@
  * chunk differ more, it visits the chunk CHECKS times during a time to live. In this time each row
  * either changes or is dropped, so the costs for each change are limited, too.
  */
-#include "processors/task/kv_row.h"
+#include "processors/state/tables/kv_row.h"
 #include "protocol/base/mem.h"
 
 enum {

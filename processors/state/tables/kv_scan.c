@@ -6,7 +6,7 @@
  */
 #include <stdlib.h>
 
-#include "processors/task/kv_row.h"
+#include "processors/state/tables/kv_row.h"
 #include "protocol/base/mem.h"
 
 enum { LEAF_ROWS = 128 };

@@ -7,15 +7,15 @@
  * when it becomes the first one. So a session that grows costs no work here. Keys whose windows
  * close at the same time are taken from the queue together and sorted: `due`.
  */
-#ifndef PROCESSORS_TASK_KEY_QUEUE_H
-#define PROCESSORS_TASK_KEY_QUEUE_H
+#ifndef PROCESSORS_STATE_TABLES_KEY_QUEUE_H
+#define PROCESSORS_STATE_TABLES_KEY_QUEUE_H
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 #include "processors/state/store.h"
-#include "processors/task/row_queue.h"
+#include "processors/state/tables/row_queue.h"
 
 /* The window of a key that closes first. */
 struct key_window {

@@ -1,5 +1,5 @@
 /* Finds the windows of single keys that close next. See key_queue.h. */
-#include "processors/task/key_queue.h"
+#include "processors/state/tables/key_queue.h"
 
 #include <stdlib.h>
 

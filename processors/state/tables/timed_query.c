@@ -12,8 +12,8 @@
 #include <xxhash.h>
 
 #include "processors/state/store_read.h"
-#include "processors/task/row_tree.h"
-#include "processors/task/timed_table.h"
+#include "processors/state/tables/row_tree.h"
+#include "processors/state/tables/timed_table.h"
 
 enum { CURSOR_PLACE, CURSOR_TIME, CURSOR_NUMBER, HASH_BITS = 32 };
 

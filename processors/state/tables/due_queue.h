@@ -7,14 +7,14 @@
  * change in the queue. The owner only has to keep this invariant: each row has an item whose time
  * is not after the row's own time.
  */
-#ifndef PROCESSORS_TASK_DUE_QUEUE_H
-#define PROCESSORS_TASK_DUE_QUEUE_H
+#ifndef PROCESSORS_STATE_TABLES_DUE_QUEUE_H
+#define PROCESSORS_STATE_TABLES_DUE_QUEUE_H
 
 #include <stddef.h>
 #include <stdint.h>
 
+#include "processors/state/tables/kv_table.h"
 #include "processors/state/undo_log.h"
-#include "processors/task/kv_table.h"
 
 struct due_item {
     int64_t at;

@@ -14,8 +14,8 @@
  *     kv_scan.c        keeps the rows in the order of their keys
  *     kv_query.c       reads the rows for other programs
  */
-#ifndef PROCESSORS_KV_TABLE_H
-#define PROCESSORS_KV_TABLE_H
+#ifndef PROCESSORS_STATE_TABLES_KV_TABLE_H
+#define PROCESSORS_STATE_TABLES_KV_TABLE_H
 
 #include <stdbool.h>
 #include <stddef.h>

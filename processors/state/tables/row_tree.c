@@ -1,5 +1,5 @@
 /* The rows of one key in a timed table. See row_tree.h. */
-#include "processors/task/row_tree.h"
+#include "processors/state/tables/row_tree.h"
 
 #include "protocol/base/check.h"
 

@@ -5,8 +5,8 @@
  * are removed. Rows are removed mostly in the order in which they were added, so this takes little
  * more memory than the rows themselves, and no allocation for each row.
  */
-#ifndef PROCESSORS_TASK_ROW_LOG_H
-#define PROCESSORS_TASK_ROW_LOG_H
+#ifndef PROCESSORS_STATE_TABLES_ROW_LOG_H
+#define PROCESSORS_STATE_TABLES_ROW_LOG_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -11,14 +11,14 @@
  * (u32) as its key. Its value is u8 1 and the value's bytes, or u8 0 for a null value. Integers are
  * big-endian. The home of a row (store.h) refers to the key of the row, not to that of the record.
  */
-#ifndef PROCESSORS_TASK_TIMED_TABLE_H
-#define PROCESSORS_TASK_TIMED_TABLE_H
+#ifndef PROCESSORS_STATE_TABLES_TIMED_TABLE_H
+#define PROCESSORS_STATE_TABLES_TIMED_TABLE_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
 #include "processors/state/store.h"
-#include "processors/task/row_log.h"
+#include "processors/state/tables/row_log.h"
 #include "protocol/base/tree.h"
 
 /* A key, in a hash table with linear probing. */

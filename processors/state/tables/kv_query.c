@@ -5,7 +5,7 @@
  * is the hash from which rows are missing, and rows with equal hashes come in one call.
  */
 #include "processors/state/store_read.h"
-#include "processors/task/kv_row.h"
+#include "processors/state/tables/kv_row.h"
 
 enum { EMPTY_SLOTS = 16 }; /* looking at so many slots without a row is like looking at one row */
 

@@ -9,13 +9,13 @@
  * the queue. They are skipped when they become the first ones. When most items are outdated, all of
  * them are removed, so the size of the queue is limited by the number of rows.
  */
-#ifndef PROCESSORS_TASK_ROW_QUEUE_H
-#define PROCESSORS_TASK_ROW_QUEUE_H
+#ifndef PROCESSORS_STATE_TABLES_ROW_QUEUE_H
+#define PROCESSORS_STATE_TABLES_ROW_QUEUE_H
 
 #include <stddef.h>
 #include <stdint.h>
 
-#include "processors/task/due_queue.h"
+#include "processors/state/tables/due_queue.h"
 
 /* The valid item of the row whose handle has this index. */
 struct queued_row {
