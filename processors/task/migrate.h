@@ -13,8 +13,8 @@
 
 #include "processors/include/millrace/processor.h"
 #include "processors/state/tables/kv_table.h"
+#include "processors/state/windows/window_store.h"
 #include "processors/task/checkpoint.h"
-#include "processors/task/window_store.h"
 #include "protocol/base/arena.h"
 
 struct task;

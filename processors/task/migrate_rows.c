@@ -7,9 +7,9 @@
  */
 #include <errno.h>
 
+#include "processors/state/windows/session_list.h"
+#include "processors/state/windows/slides.h"
 #include "processors/task/migrate.h"
-#include "processors/task/session_list.h"
-#include "processors/task/slides.h"
 #include "protocol/base/mem.h"
 
 /* Bytes that follow the row's own key in the key of a changelog record: see timed_table.h and

@@ -67,12 +67,12 @@
 #include "processors/state/tables/timed_table.h"
 #include "processors/state/tables/timers.h"
 #include "processors/state/undo_log.h"
+#include "processors/state/windows/window_store.h"
 #include "processors/task/checkpoint.h"
 #include "processors/task/input_reader.h"
 #include "processors/task/migrate.h"
 #include "processors/task/outputs.h"
 #include "processors/task/query.h"
-#include "processors/task/window_store.h"
 #include "protocol/base/arena.h"
 #include "protocol/kafka/compress.h"
 

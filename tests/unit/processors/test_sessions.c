@@ -1,7 +1,7 @@
 /* Compares the store for session windows with a model that keeps every record. */
 #include <errno.h>
 
-#include "processors/task/session_list.h"
+#include "processors/state/windows/session_list.h"
 #include "tests/unit/processors/window_model.h"
 
 /* ---- the model ------------------------------------------------------------------------------- */

@@ -1,7 +1,7 @@
 /* Compares the store for sliding windows with a model that keeps every record. */
 #include <errno.h>
 
-#include "processors/task/slides.h"
+#include "processors/state/windows/slides.h"
 #include "tests/unit/processors/window_model.h"
 
 /* ---- the model ------------------------------------------------------------------------------- */

@@ -5,7 +5,7 @@
 #include "processors/state/tables/kv_table.h"
 #include "processors/state/tables/timed_table.h"
 #include "processors/state/tables/timers.h"
-#include "processors/task/window_store.h"
+#include "processors/state/windows/window_store.h"
 #include "protocol/base/random.h"
 #include "tests/test.h"
 

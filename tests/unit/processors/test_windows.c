@@ -3,7 +3,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "processors/task/window_store.h"
+#include "processors/state/windows/window_store.h"
 #include "tests/test.h"
 
 static struct undo_log undo_log;

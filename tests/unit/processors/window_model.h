@@ -6,7 +6,7 @@
 #ifndef TESTS_WINDOW_MODEL_H
 #define TESTS_WINDOW_MODEL_H
 
-#include "processors/task/window_store.h"
+#include "processors/state/windows/window_store.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/random.h"
 #include "tests/test.h"

@@ -7,7 +7,7 @@
 
 #include <xxhash.h>
 
-#include "processors/task/window_store.h"
+#include "processors/state/windows/window_store.h"
 #include "tests/test.h"
 
 enum { KEYS = 12, STEPS = 300, VIEWS = 1024, ACC_MAX = 64, ACC_KEPT = 20 };

@@ -1,5 +1,5 @@
 /* When early results are due. See report_clock.h. */
-#include "processors/task/report_clock.h"
+#include "processors/state/windows/report_clock.h"
 
 static void undo_set(struct undo_entry *undo)
 {

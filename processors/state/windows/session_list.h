@@ -5,13 +5,13 @@
  * have the same one. Then it has the contents of early results that are outdated. The changelog
  * holds the same bytes, so all integers are little-endian.
  */
-#ifndef PROCESSORS_TASK_SESSION_LIST_H
-#define PROCESSORS_TASK_SESSION_LIST_H
+#ifndef PROCESSORS_STATE_WINDOWS_SESSION_LIST_H
+#define PROCESSORS_STATE_WINDOWS_SESSION_LIST_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "processors/task/window_store.h"
+#include "processors/state/windows/window_store.h"
 #include "protocol/base/bytes.h"
 
 enum session_state {

@@ -4,7 +4,7 @@
  * The undo log has an entry for each new or changed point, and for each closed result. What is only
  * a hint or a superset is not undone: the queues, slide_key.unreported, and which points are dirty.
  */
-#include "processors/task/slides.h"
+#include "processors/state/windows/slides.h"
 
 #include <errno.h>
 #include <xxhash.h>

@@ -11,8 +11,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "processors/task/window_value.h"
-#include "processors/task/windows.h"
+#include "processors/state/windows/window_value.h"
+#include "processors/state/windows/windows.h"
 #include "protocol/base/mem.h"
 
 enum { INDEX_SMALLEST = 64, ACC_ALIGNMENT = 8 };

@@ -11,8 +11,8 @@
  * series keeps the combined values of the nodes. So a result takes O(log n) steps, and accumulators
  * are always merged in the same groups, also after a restart.
  */
-#ifndef PROCESSORS_TASK_SLIDE_SERIES_H
-#define PROCESSORS_TASK_SLIDE_SERIES_H
+#ifndef PROCESSORS_STATE_WINDOWS_SLIDE_SERIES_H
+#define PROCESSORS_STATE_WINDOWS_SLIDE_SERIES_H
 
 #include <stdbool.h>
 #include <stddef.h>

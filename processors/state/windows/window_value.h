@@ -2,8 +2,8 @@
  * window_value.h - how the records of a window are combined: counts, minima, maxima, and
  * accumulators of the plugin.
  */
-#ifndef PROCESSORS_TASK_WINDOW_VALUE_H
-#define PROCESSORS_TASK_WINDOW_VALUE_H
+#ifndef PROCESSORS_STATE_WINDOWS_WINDOW_VALUE_H
+#define PROCESSORS_STATE_WINDOWS_WINDOW_VALUE_H
 
 #include <errno.h>
 #include <stdbool.h>

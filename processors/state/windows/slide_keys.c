@@ -1,5 +1,5 @@
 /* The keys of the store for sliding windows. See slide_keys.h. */
-#include "processors/task/slide_keys.h"
+#include "processors/state/windows/slide_keys.h"
 
 #include "protocol/base/mem.h"
 

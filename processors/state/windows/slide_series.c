@@ -5,11 +5,11 @@
  * highest bit in which its times differ. The value of a node is cached at the index where its right
  * half begins, together with the sizes of both halves, which tell different ranges apart.
  */
-#include "processors/task/slide_series.h"
+#include "processors/state/windows/slide_series.h"
 
 #include <errno.h>
 
-#include "processors/task/window_value.h"
+#include "processors/state/windows/window_value.h"
 #include "protocol/base/mem.h"
 
 size_t slide_series_bytes(const struct slide_series *series)

@@ -9,10 +9,10 @@
  * partition. So it can connect several sessions. If there is none, the record begins a session,
  * unless this session would already have ended for the partition or be closed: then it is late.
  */
-#ifndef PROCESSORS_TASK_SESSIONS_H
-#define PROCESSORS_TASK_SESSIONS_H
+#ifndef PROCESSORS_STATE_WINDOWS_SESSIONS_H
+#define PROCESSORS_STATE_WINDOWS_SESSIONS_H
 
-#include "processors/task/window_store.h"
+#include "processors/state/windows/window_store.h"
 
 struct window_store *sessions_create(
     const struct window_spec *spec, const mr_store_decl *decl, struct undo_log *undo_log);

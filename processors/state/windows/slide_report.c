@@ -1,5 +1,5 @@
 /* slide_report.c - early results of the store for sliding windows. See slides.h. */
-#include "processors/task/slides.h"
+#include "processors/state/windows/slides.h"
 
 void slides_queue_unreported(struct slides *slides, struct slide_key *key, int64_t time)
 {

@@ -1,5 +1,5 @@
 /* Combines the records of a window. See window_value.h. */
-#include "processors/task/window_value.h"
+#include "processors/state/windows/window_value.h"
 
 #include <errno.h>
 

@@ -8,8 +8,8 @@
  * later records don't count in the window. So the result does not depend on how the records of
  * different partitions were interleaved.
  */
-#ifndef PROCESSORS_TASK_WINDOW_STORE_H
-#define PROCESSORS_TASK_WINDOW_STORE_H
+#ifndef PROCESSORS_STATE_WINDOWS_WINDOW_STORE_H
+#define PROCESSORS_STATE_WINDOWS_WINDOW_STORE_H
 
 #include <stdbool.h>
 #include <stdint.h>

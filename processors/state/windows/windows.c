@@ -10,13 +10,13 @@
  *  - A slice that is dropped stays in memory until the write batch ends, because an undo restores
  *    it.
  */
-#include "processors/task/windows.h"
+#include "processors/state/windows/windows.h"
 
 #include <errno.h>
 #include <string.h>
 #include <xxhash.h>
 
-#include "processors/task/window_value.h"
+#include "processors/state/windows/window_value.h"
 #include "protocol/base/mem.h"
 
 /* ---- time ------------------------------------------------------------------------------------ */

@@ -15,8 +15,8 @@
  *     slide_report.c   reports changes
  *     slide_log.c      writes and restores the changelog
  */
-#ifndef PROCESSORS_TASK_SLIDES_H
-#define PROCESSORS_TASK_SLIDES_H
+#ifndef PROCESSORS_STATE_WINDOWS_SLIDES_H
+#define PROCESSORS_STATE_WINDOWS_SLIDES_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -24,9 +24,9 @@
 
 #include "processors/state/tables/key_queue.h"
 #include "processors/state/tables/row_queue.h"
-#include "processors/task/report_clock.h"
-#include "processors/task/slide_keys.h"
-#include "processors/task/window_store.h"
+#include "processors/state/windows/report_clock.h"
+#include "processors/state/windows/slide_keys.h"
+#include "processors/state/windows/window_store.h"
 
 /* The points whose time is in [begin, begin + slides.part_ms). */
 struct slide_part {

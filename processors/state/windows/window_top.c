@@ -6,7 +6,7 @@
  * made from the previous one and the keys that have changed since. Only if its last row comes after
  * the last one of the previous list, because numbers have become lower, all keys must be read.
  */
-#include "processors/task/windows.h"
+#include "processors/state/windows/windows.h"
 #include "protocol/base/mem.h"
 
 /* Longer lists are not kept. */

@@ -6,15 +6,15 @@
  * begun (`has_unreported` in window_store.h). The time of the next round follows from closed_end.
  * So the reports are the same after a restart.
  */
-#ifndef PROCESSORS_TASK_REPORT_CLOCK_H
-#define PROCESSORS_TASK_REPORT_CLOCK_H
+#ifndef PROCESSORS_STATE_WINDOWS_REPORT_CLOCK_H
+#define PROCESSORS_STATE_WINDOWS_REPORT_CLOCK_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
 #include "processors/state/partition_clock.h"
 #include "processors/state/undo_log.h"
-#include "processors/task/window_store.h"
+#include "processors/state/windows/window_store.h"
 
 #define REPORT_CLOCK_NEW ((struct report_clock){ .at = TASK_NO_TIME })
 

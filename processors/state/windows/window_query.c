@@ -10,8 +10,8 @@
 #include <xxhash.h>
 
 #include "processors/state/store_read.h"
-#include "processors/task/window_value.h"
-#include "processors/task/windows.h"
+#include "processors/state/windows/window_value.h"
+#include "processors/state/windows/windows.h"
 
 enum { CURSOR_END, CURSOR_SLICE, CURSOR_SLOT };
 

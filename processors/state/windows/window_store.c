@@ -1,9 +1,9 @@
 /* window_store.c - creates the store for each kind of window. */
-#include "processors/task/window_store.h"
+#include "processors/state/windows/window_store.h"
 
-#include "processors/task/sessions.h"
-#include "processors/task/slides.h"
-#include "processors/task/windows.h"
+#include "processors/state/windows/sessions.h"
+#include "processors/state/windows/slides.h"
+#include "processors/state/windows/windows.h"
 #include "protocol/base/mem.h"
 
 struct window_store *window_store_create(

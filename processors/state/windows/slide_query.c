@@ -6,7 +6,7 @@
 #include <xxhash.h>
 
 #include "processors/state/store_read.h"
-#include "processors/task/slides.h"
+#include "processors/state/windows/slides.h"
 
 enum { CURSOR_KEY, CURSOR_TIME, RESULT_EFFORT = 8 };
 

@@ -1,5 +1,5 @@
 /* One slice of time. See slice.h. */
-#include "processors/task/slice.h"
+#include "processors/state/windows/slice.h"
 
 #include <string.h>
 

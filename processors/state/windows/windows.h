@@ -20,16 +20,16 @@
  *     window_top.c          remembers the lists of early results with `top`
  *     window_changelog.c    writes and restores the changelog
  */
-#ifndef PROCESSORS_TASK_WINDOWS_H
-#define PROCESSORS_TASK_WINDOWS_H
+#ifndef PROCESSORS_STATE_WINDOWS_WINDOWS_H
+#define PROCESSORS_STATE_WINDOWS_WINDOWS_H
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include "processors/task/report_clock.h"
-#include "processors/task/slice.h"
-#include "processors/task/window_store.h"
+#include "processors/state/windows/report_clock.h"
+#include "processors/state/windows/slice.h"
+#include "processors/state/windows/window_store.h"
 
 /* An entry of a slice. */
 struct slice_place {

@@ -9,7 +9,7 @@
 #include <errno.h>
 #include <xxhash.h>
 
-#include "processors/task/windows.h"
+#include "processors/state/windows/windows.h"
 #include "protocol/base/mem.h"
 
 enum {

@@ -12,7 +12,7 @@
  */
 #include <string.h>
 
-#include "processors/task/windows.h"
+#include "processors/state/windows/windows.h"
 #include "protocol/base/mem.h"
 
 /* ---- reports --------------------------------------------------------------------------------- */

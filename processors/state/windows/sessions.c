@@ -10,7 +10,7 @@
  * key. If a session changes after an early result, the content of this result stays in the list. So
  * it can be reported as gone if the session gets other limits.
  */
-#include "processors/task/sessions.h"
+#include "processors/state/windows/sessions.h"
 
 #include <errno.h>
 #include <xxhash.h>
@@ -19,9 +19,9 @@
 #include "processors/state/tables/key_queue.h"
 #include "processors/state/tables/kv_table.h"
 #include "processors/state/tables/row_queue.h"
-#include "processors/task/report_clock.h"
-#include "processors/task/session_list.h"
-#include "processors/task/window_value.h"
+#include "processors/state/windows/report_clock.h"
+#include "processors/state/windows/session_list.h"
+#include "processors/state/windows/window_value.h"
 #include "protocol/base/mem.h"
 
 enum { NEAR_SHARE = 64 }; /* see ops_boundary */

@@ -1,15 +1,15 @@
 /*
  * slide_keys.h - the keys of the store for sliding windows, in a hash table.
  */
-#ifndef PROCESSORS_TASK_SLIDE_KEYS_H
-#define PROCESSORS_TASK_SLIDE_KEYS_H
+#ifndef PROCESSORS_STATE_WINDOWS_SLIDE_KEYS_H
+#define PROCESSORS_STATE_WINDOWS_SLIDE_KEYS_H
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 #include "processors/state/tables/kv_table.h"
-#include "processors/task/slide_series.h"
+#include "processors/state/windows/slide_series.h"
 
 struct slides;
 

@@ -5,8 +5,8 @@
  * A value is a number or an accumulator. A slice has a few memory blocks however many keys it has,
  * so it is freed quickly; only each accumulator has a block of its own.
  */
-#ifndef PROCESSORS_TASK_SLICE_H
-#define PROCESSORS_TASK_SLICE_H
+#ifndef PROCESSORS_STATE_WINDOWS_SLICE_H
+#define PROCESSORS_STATE_WINDOWS_SLICE_H
 
 #include <stdbool.h>
 #include <stddef.h>

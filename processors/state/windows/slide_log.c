@@ -18,7 +18,7 @@
  */
 #include <errno.h>
 
-#include "processors/task/slides.h"
+#include "processors/state/windows/slides.h"
 #include "protocol/base/mem.h"
 
 enum { POINT = 0, LATE_POINT = 1, CLOSED = 2 };

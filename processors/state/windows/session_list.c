@@ -1,7 +1,7 @@
 /* The sessions of one key. See session_list.h. */
-#include "processors/task/session_list.h"
+#include "processors/state/windows/session_list.h"
 
-#include "processors/task/window_value.h"
+#include "processors/state/windows/window_value.h"
 
 bool session_list_is_valid(struct bytes list)
 {
