@@ -15,7 +15,8 @@
  *                                  rows come in no particular order. If "next" is not null, send it
  *                                  with the same request to get more.
  *     GET    /v1/processors/NAME/tasks → 200 {"loaded": bool, "tasks": [a saved task in base64
- *                                  (processors/saved_task.h), or null], "processors": their names,
+ *                                  (processors/loop/saved_task.h), or null], "processors": their
+ * names,
  *                                  if NAME is a module with several}
  *     POST   /v1/processors/NAME/tasks  {"tasks"}: replace the tasks of a processor that is not
  *                                  loaded → 200 {"tasks": their number} when they are durable

@@ -11,14 +11,14 @@
 #ifndef PROCESSORS_ENGINE_H
 #define PROCESSORS_ENGINE_H
 
-#include "processors/activity.h"
 #include "processors/isolation/worker_process.h"
+#include "processors/loop/activity.h"
+#include "processors/loop/restarts.h"
+#include "processors/loop/writers.h"
 #include "processors/plugin/plugin.h"
 #include "processors/processors.h"
-#include "processors/restarts.h"
 #include "processors/runs.h"
 #include "processors/task/task.h"
-#include "processors/writers.h"
 
 struct processors {
     struct processors_config config;

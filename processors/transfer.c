@@ -5,8 +5,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "processors/loop/saved_task.h"
 #include "processors/processor.h"
-#include "processors/saved_task.h"
 #include "protocol/base/mem.h"
 
 PRINTF_LIKE(3, 4)

@@ -38,7 +38,8 @@
  *   makes all partitions active again, because the others may have records of the same burst.
  *   If open windows take too much memory (state.bytes.max), only partitions with new records count.
  *   The time of an internal topic does not follow its records, but the times of the tasks that
- *   write it (processors/writers.h). It advances between two steps, so a window or a timer can come
+ *   write it (processors/loop/writers.h). It advances between two steps, so a window or a timer can
+ * come
  *   after records with a later time.
  * LATE RECORDS
  *   A window has ended for a partition when the partition's own time has reached the window's

@@ -1,9 +1,9 @@
 /*
  * task_offsets.h - the offsets that the tasks of a processor NAME commit for the group NAME.
  *
- * They only show the lag: the positions are in the saved tasks (processors/saved_task.h). Their
- * metadata marks them. An offset without this mark was set by a tool, and takes the place of the
- * saved position.
+ * They only show the lag: the positions are in the saved tasks (processors/loop/saved_task.h).
+ * Their metadata marks them. An offset without this mark was set by a tool, and takes the place of
+ * the saved position.
  */
 #ifndef CLIENT_TASK_OFFSETS_H
 #define CLIENT_TASK_OFFSETS_H

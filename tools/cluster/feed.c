@@ -3,7 +3,7 @@
 
 #include <errno.h>
 
-#include "processors/saved_task.h"
+#include "processors/loop/saved_task.h"
 #include "protocol/base/mem.h"
 #include "tools/client/message.h"
 #include "tools/cluster/job.h"

@@ -11,7 +11,7 @@
 
 #include <librdkafka/rdkafka.h>
 
-#include "processors/writers.h"
+#include "processors/loop/writers.h"
 #include "protocol/base/buffer.h"
 #include "protocol/kafka/record.h"
 #include "tools/cluster/fetcher.h"

@@ -7,10 +7,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "processors/loop/saved_task.h"
 #include "processors/plugin/internal_topics.h"
 #include "processors/plugin/module.h"
 #include "processors/plugin/targets.h"
-#include "processors/saved_task.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/terminal.h"
 #include "storage/platform/log_line.h"

@@ -21,8 +21,8 @@
 
 #include <pthread.h>
 
-#include "processors/activity.h"
-#include "processors/saved_task.h"
+#include "processors/loop/activity.h"
+#include "processors/loop/saved_task.h"
 #include "tools/cluster/feed.h"
 #include "tools/cluster/job.h"
 #include "tools/cluster/snapshot.h"

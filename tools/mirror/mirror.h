@@ -14,7 +14,7 @@
 #ifndef MIRROR_MIRROR_H
 #define MIRROR_MIRROR_H
 
-#include "processors/saved_task.h"
+#include "processors/loop/saved_task.h"
 #include "tools/client/interrupt.h"
 #include "tools/client/session.h"
 #include "tools/mirror/copy_map.h"

@@ -1,5 +1,5 @@
 /* When a task starts again after deaths of its worker process, and which records it skips. */
-#include "processors/restarts.h"
+#include "processors/loop/restarts.h"
 
 #include "tests/test.h"
 

@@ -1,5 +1,5 @@
 /* Decides what happens after the death of a worker process. See restarts.h. */
-#include "processors/restarts.h"
+#include "processors/loop/restarts.h"
 
 static bool places_are_equal(const struct task_place *a, const struct task_place *b)
 {

@@ -1,5 +1,5 @@
 /* The times of the writers of an internal topic. See writers.h. */
-#include "processors/writers.h"
+#include "processors/loop/writers.h"
 
 #include "protocol/base/mem.h"
 #include "protocol/kafka/record.h"

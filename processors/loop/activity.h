@@ -5,11 +5,11 @@
  * The functions use no storage and no clock, so a task in the broker and one on a Kafka cluster
  * follow the same rules. No job of the task may be running.
  */
-#ifndef PROCESSORS_ACTIVITY_H
-#define PROCESSORS_ACTIVITY_H
+#ifndef PROCESSORS_LOOP_ACTIVITY_H
+#define PROCESSORS_LOOP_ACTIVITY_H
 
+#include "processors/loop/writers.h"
 #include "processors/task/task.h"
-#include "processors/writers.h"
 
 struct input_activity {
     struct writers *writers; /* set by the owner: of an internal topic; otherwise NULL */

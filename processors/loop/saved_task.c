@@ -3,7 +3,7 @@
  *
  *     u8 version | bytes checkpoint | bytes topic of each input, then of each store | bytes writers
  */
-#include "processors/saved_task.h"
+#include "processors/loop/saved_task.h"
 
 #include <errno.h>
 

@@ -11,8 +11,8 @@
  * A writer is idle when its own inputs had no new records for idle.ms, and no window of it is open.
  * Then it does not hold the time of the readers back for longer than a silent partition would.
  */
-#ifndef PROCESSORS_WRITERS_H
-#define PROCESSORS_WRITERS_H
+#ifndef PROCESSORS_LOOP_WRITERS_H
+#define PROCESSORS_LOOP_WRITERS_H
 
 #include <stdbool.h>
 #include <stddef.h>

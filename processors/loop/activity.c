@@ -1,5 +1,5 @@
 /* See activity.h. */
-#include "processors/activity.h"
+#include "processors/loop/activity.h"
 
 #include "protocol/base/mem.h"
 #include "protocol/base/numbers.h"

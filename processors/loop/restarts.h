@@ -2,8 +2,8 @@
  * restarts.h - decides what happens after the death of a worker process: when its task starts
  * again, and which record the task must skip because the record kills the process each time.
  */
-#ifndef PROCESSORS_RESTARTS_H
-#define PROCESSORS_RESTARTS_H
+#ifndef PROCESSORS_LOOP_RESTARTS_H
+#define PROCESSORS_LOOP_RESTARTS_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -9,8 +9,8 @@
  * The state of a store is the committed records of its changelog partition from log_start to the
  * end. So a saved task is complete only together with changelogs that end where it was saved.
  */
-#ifndef PROCESSORS_SAVED_TASK_H
-#define PROCESSORS_SAVED_TASK_H
+#ifndef PROCESSORS_LOOP_SAVED_TASK_H
+#define PROCESSORS_LOOP_SAVED_TASK_H
 
 #include "processors/task/checkpoint.h"
 
