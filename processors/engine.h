@@ -12,10 +12,10 @@
 #define PROCESSORS_ENGINE_H
 
 #include "processors/isolation/worker_process.h"
+#include "processors/loaders/plugin.h"
 #include "processors/loop/activity.h"
 #include "processors/loop/restarts.h"
 #include "processors/loop/writers.h"
-#include "processors/plugin/plugin.h"
 #include "processors/processors.h"
 #include "processors/runs.h"
 #include "processors/task/task.h"

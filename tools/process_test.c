@@ -20,7 +20,7 @@
 
 #include "broker/state_json.h"
 #include "processors/driver/driver.h"
-#include "processors/plugin/plugin.h"
+#include "processors/loaders/plugin.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/terminal.h"
 #include "storage/platform/clock.h"

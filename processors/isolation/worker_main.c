@@ -22,9 +22,9 @@
 #include "processors/isolation/sandbox.h"
 #include "processors/isolation/shared.h"
 #include "processors/isolation/spawn.h"
+#include "processors/loaders/plugin.h"
 #include "processors/plugin/internal_topics.h"
 #include "processors/plugin/module.h"
-#include "processors/plugin/plugin.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
 

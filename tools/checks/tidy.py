@@ -104,7 +104,7 @@ EXEMPT = {
     ("calls", "broker/setup/setup_files.c"): "files that exist before the storage has opened its disk",
     ("calls", "storage/disk/disk_parents.c"): "creates the parents of the data directory",
     ("calls", "processors/sql/adhoc/text_rows.c"): "files that a query names; the client reads them without a disk",
-    ("calls", "processors/plugin/plugin.c"): "files that dlopen must see, tried in a child that may crash",
+    ("calls", "processors/loaders/plugin.c"): "files that dlopen must see, tried in a child that may crash",
     ("calls", "processors/isolation/landlock.c"): "names files in the rules of a worker process",
     ("calls", "processors/isolation/sandbox.c"): "writes a file in /proc; ends a worker process",
     ("calls", "processors/isolation/worker_main.c"): "ends a worker process without destructors of its plugin",

@@ -7,8 +7,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "processors/loaders/plugin.h"
 #include "processors/plugin/module.h"
-#include "processors/plugin/plugin.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/terminal.h"
 #include "tools/cluster/service.h"

@@ -8,7 +8,7 @@
 #ifndef CLUSTER_JOB_H
 #define CLUSTER_JOB_H
 
-#include "processors/plugin/plugin.h"
+#include "processors/loaders/plugin.h"
 #include "processors/task/task.h"
 #include "storage/platform/platform.h"
 #include "tools/client/session.h"

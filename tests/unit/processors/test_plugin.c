@@ -1,5 +1,5 @@
 /* Loading shared objects. Errors must be reported, and must not harm the process. */
-#include "processors/plugin/plugin.h"
+#include "processors/loaders/plugin.h"
 
 #include <errno.h>
 #include <ftw.h>

@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "processors/driver/driver.h"
+#include "processors/loaders/plugin.h"
 #include "processors/plugin/module.h"
-#include "processors/plugin/plugin.h"
 #include "processors/sql/adhoc/file.h"
 #include "processors/sql/language/parse.h"
 #include "processors/sql/live/module.h"

@@ -6,8 +6,8 @@
  *
  * The functions block: call them from a job of the work pool. Load one plugin at a time.
  */
-#ifndef PROCESSORS_PLUGIN_H
-#define PROCESSORS_PLUGIN_H
+#ifndef PROCESSORS_LOADERS_PLUGIN_H
+#define PROCESSORS_LOADERS_PLUGIN_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -15,7 +15,7 @@
  * The child is killed when its parent dies, and it first closes every inherited descriptor: it must
  * not hold the lock of the data directory or a listening socket after the broker has ended.
  */
-#include "processors/plugin/plugin.h"
+#include "processors/loaders/plugin.h"
 
 #include <dirent.h>
 #include <dlfcn.h>
