@@ -1,5 +1,5 @@
 /* describe.c - executes DESCRIBE and EXPLAIN. See service.h. */
-#include "processors/sql/live/describe.h"
+#include "processors/sql/catalog/describe.h"
 
 #include "broker/sql/operation.h"
 #include "broker/sql/replace.h"

@@ -6,8 +6,8 @@
 
 #include "broker/sql/operation.h"
 #include "processors/listing.h"
+#include "processors/sql/catalog/declare.h"
 #include "processors/sql/language/names.h"
-#include "processors/sql/live/declare.h"
 #include "processors/sql/live/module.h"
 #include "protocol/base/mem.h"
 #include "protocol/formats/json/json.h"

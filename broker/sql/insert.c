@@ -4,8 +4,8 @@
 #include <errno.h>
 
 #include "broker/sql/operation.h"
+#include "processors/sql/catalog/declare.h"
 #include "processors/sql/language/parse.h"
-#include "processors/sql/live/declare.h"
 #include "processors/sql/rows/written.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/murmur2.h"

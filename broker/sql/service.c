@@ -6,8 +6,8 @@
 
 #include "broker/sql/follow.h"
 #include "broker/sql/lists.h"
+#include "processors/sql/catalog/declare.h"
 #include "processors/sql/language/parse.h"
-#include "processors/sql/live/declare.h"
 #include "protocol/base/mem.h"
 #include "protocol/formats/json/json.h"
 

@@ -2,8 +2,8 @@
  * declare.h - collects the declarations of all streams, tables and topics that a query reads, for
  * the script that runs it.
  */
-#ifndef SQL_DECLARE_H
-#define SQL_DECLARE_H
+#ifndef PROCESSORS_SQL_CATALOG_DECLARE_H
+#define PROCESSORS_SQL_CATALOG_DECLARE_H
 
 #include "processors/sql/language/syntax.h"
 

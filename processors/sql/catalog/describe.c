@@ -1,5 +1,5 @@
 /* describe.c - see describe.h. */
-#include "processors/sql/live/describe.h"
+#include "processors/sql/catalog/describe.h"
 
 #include "protocol/formats/json/json.h"
 

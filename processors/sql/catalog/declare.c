@@ -1,5 +1,5 @@
 /* declare.c - see declare.h. */
-#include "processors/sql/live/declare.h"
+#include "processors/sql/catalog/declare.h"
 
 #include <stdio.h>
 

@@ -1,6 +1,6 @@
 /* describe.h - the columns of a relation as the rows of DESCRIBE. */
-#ifndef SQL_DESCRIBE_H
-#define SQL_DESCRIBE_H
+#ifndef PROCESSORS_SQL_CATALOG_DESCRIBE_H
+#define PROCESSORS_SQL_CATALOG_DESCRIBE_H
 
 #include "processors/sql/language/relation.h"
 
