@@ -3,8 +3,8 @@
 
 #include "broker/sql/operation.h"
 #include "broker/sql/replace.h"
-#include "processors/sql/explain.h"
 #include "processors/sql/language/parse.h"
+#include "processors/sql/session/explain.h"
 #include "protocol/base/mem.h"
 #include "protocol/formats/json/json.h"
 #include "protocol/text/url_passwords.h"

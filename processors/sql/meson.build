@@ -73,7 +73,7 @@ sql_lib = static_library('sql',
   'rows/reader.c',
   'rows/writer.c',
   'rows/written.c',
-  'explain.c',
+  'session/explain.c',
   include_directories: root_include, c_args: coverage_args,
   dependencies: [protocol_dep, remote_dep, xxhash_dep, pcre2_dep, sqlite_dep, math_dep])
 sql_dep = declare_dependency(link_with: sql_lib, include_directories: root_include,

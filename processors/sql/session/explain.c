@@ -1,5 +1,5 @@
 /* explain.c - see explain.h. */
-#include "processors/sql/explain.h"
+#include "processors/sql/session/explain.h"
 
 #include <inttypes.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 /* explain.h - the steps of a query, as rows of EXPLAIN. */
-#ifndef SQL_EXPLAIN_H
-#define SQL_EXPLAIN_H
+#ifndef PROCESSORS_SQL_SESSION_EXPLAIN_H
+#define PROCESSORS_SQL_SESSION_EXPLAIN_H
 
 #include "processors/sql/language/syntax.h"
 
