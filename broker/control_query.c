@@ -6,7 +6,7 @@
 
 #include "broker/control.h"
 #include "broker/state_json.h"
-#include "processors/queries.h"
+#include "processors/engine/runner/queries.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
 

@@ -17,10 +17,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "processors/globals.h"
+#include "processors/engine/runner/globals.h"
+#include "processors/engine/runner/runner.h"
 #include "processors/growth.h"
 #include "processors/processor.h"
-#include "processors/runner.h"
 #include "protocol/base/mem.h"
 
 /* ---- memory ---------------------------------------------------------------------------------- */

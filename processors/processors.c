@@ -12,7 +12,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "processors/conversions.h"
+#include "processors/engine/runner/conversions.h"
 #include "processors/growth.h"
 #include "processors/isolation/secret_paths.h"
 #include "processors/plugin/internal_topics.h"

@@ -1,5 +1,5 @@
 /* test_queries.c - reading the state of processors that run. */
-#include "processors/queries.h"
+#include "processors/engine/runner/queries.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -1,12 +1,12 @@
 /* queries.c - reads the state of running processors. See queries.h. */
-#include "processors/queries.h"
+#include "processors/engine/runner/queries.h"
 
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "processors/runner.h"
+#include "processors/engine/runner/runner.h"
 
 PRINTF_LIKE(3, 4)
 static void refuse(struct processors_query *query, int status, const char *format, ...)

@@ -4,8 +4,8 @@
  * The new rows are written to the same changelog (task/migrate.h), often under the same keys. So
  * compaction must not clean this changelog before a checkpoint no longer needs the old rows.
  */
-#ifndef PROCESSORS_CONVERSIONS_H
-#define PROCESSORS_CONVERSIONS_H
+#ifndef PROCESSORS_ENGINE_RUNNER_CONVERSIONS_H
+#define PROCESSORS_ENGINE_RUNNER_CONVERSIONS_H
 
 #include "processors/engine.h"
 

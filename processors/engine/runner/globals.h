@@ -1,6 +1,6 @@
 /* globals.h - the tables that all tasks of a processor share: one copy in each lane. */
-#ifndef PROCESSORS_GLOBALS_H
-#define PROCESSORS_GLOBALS_H
+#ifndef PROCESSORS_ENGINE_RUNNER_GLOBALS_H
+#define PROCESSORS_ENGINE_RUNNER_GLOBALS_H
 
 #include "processors/engine.h"
 

@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "processors/runner.h"
+#include "processors/engine/runner/runner.h"
 #include "protocol/base/mem.h"
 
 /* ---- records to skip ------------------------------------------------------------------------- */

@@ -39,9 +39,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "processors/globals.h"
-#include "processors/queries.h"
-#include "processors/runner.h"
+#include "processors/engine/runner/globals.h"
+#include "processors/engine/runner/queries.h"
+#include "processors/engine/runner/runner.h"
 #include "protocol/base/mem.h"
 
 char *runner_key(const struct processor *processor, int32_t index)

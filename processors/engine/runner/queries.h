@@ -5,8 +5,8 @@
  * between the steps of each task. It ends when it has enough rows or has taken long enough; a
  * further query continues at its position.
  */
-#ifndef PROCESSORS_QUERIES_H
-#define PROCESSORS_QUERIES_H
+#ifndef PROCESSORS_ENGINE_RUNNER_QUERIES_H
+#define PROCESSORS_ENGINE_RUNNER_QUERIES_H
 
 #include "processors/processors.h"
 #include "processors/task/query.h"

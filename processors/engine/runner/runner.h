@@ -2,8 +2,8 @@
  * runner.h - functions that the runner_*.c files share. engine.h declares `struct runner` and the
  * functions for its owner, and runner.c explains the whole.
  */
-#ifndef PROCESSORS_RUNNER_H
-#define PROCESSORS_RUNNER_H
+#ifndef PROCESSORS_ENGINE_RUNNER_RUNNER_H
+#define PROCESSORS_ENGINE_RUNNER_RUNNER_H
 
 #include "processors/engine.h"
 

@@ -2,9 +2,9 @@
 #include <errno.h>
 #include <string.h>
 
-#include "processors/conversions.h"
-#include "processors/globals.h"
-#include "processors/runner.h"
+#include "processors/engine/runner/conversions.h"
+#include "processors/engine/runner/globals.h"
+#include "processors/engine/runner/runner.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
 #include "storage/put_durability.h"

@@ -7,7 +7,7 @@
  */
 #include <errno.h>
 
-#include "processors/runner.h"
+#include "processors/engine/runner/runner.h"
 
 enum { STATEMENT_MS = 100 };
 

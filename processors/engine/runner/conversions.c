@@ -1,5 +1,5 @@
 /* Keeps the old rows of stores that are converted. See conversions.h. */
-#include "processors/conversions.h"
+#include "processors/engine/runner/conversions.h"
 
 #include "protocol/base/mem.h"
 

@@ -10,7 +10,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "processors/runner.h"
+#include "processors/engine/runner/runner.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
 

@@ -8,8 +8,8 @@
  */
 #include <errno.h>
 
-#include "processors/globals.h"
-#include "processors/runner.h"
+#include "processors/engine/runner/globals.h"
+#include "processors/engine/runner/runner.h"
 
 static struct lane *lane_of(const struct runner *runner)
 {

@@ -9,7 +9,7 @@
  * internal topics. So as long as all readers run, the task continues. Each task checks only the
  * partitions that it has written, and adds at most one write batch after the limit.
  */
-#include "processors/runner.h"
+#include "processors/engine/runner/runner.h"
 
 enum {
     UNREAD_BYTES_MIN = 4 << 20,

@@ -8,9 +8,9 @@
  * A worker process can die without a job of the reading task. So each task that starts asks this
  * task for a step first: the step fails if the process has died.
  */
-#include "processors/globals.h"
+#include "processors/engine/runner/globals.h"
 
-#include "processors/runner.h"
+#include "processors/engine/runner/runner.h"
 
 bool globals_exist(const struct processor *processor)
 {
