@@ -4,8 +4,8 @@
 #include <stdint.h>
 #include <string.h>
 
+#include "processors/engine/rescale/growth.h"
 #include "processors/engine/runner/runner.h"
-#include "processors/growth.h"
 #include "protocol/base/mem.h"
 
 struct listing {

@@ -17,9 +17,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "processors/engine/rescale/growth.h"
 #include "processors/engine/runner/globals.h"
 #include "processors/engine/runner/runner.h"
-#include "processors/growth.h"
 #include "processors/processor.h"
 #include "protocol/base/mem.h"
 

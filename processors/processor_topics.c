@@ -3,7 +3,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "processors/growth.h"
+#include "processors/engine/rescale/growth.h"
 #include "processors/plugin/targets.h"
 #include "processors/processor.h"
 #include "protocol/base/mem.h"

@@ -12,8 +12,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "processors/engine/rescale/growth.h"
 #include "processors/engine/runner/conversions.h"
-#include "processors/growth.h"
 #include "processors/isolation/secret_paths.h"
 #include "processors/plugin/internal_topics.h"
 #include "processors/processor.h"

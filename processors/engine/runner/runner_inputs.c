@@ -2,8 +2,8 @@
 #include <errno.h>
 #include <string.h>
 
+#include "processors/engine/rescale/growth.h"
 #include "processors/engine/runner/runner.h"
-#include "processors/growth.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
 

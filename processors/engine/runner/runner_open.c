@@ -1,9 +1,9 @@
 /* Creates the task of a runner from its last checkpoint, and frees it. See runner.c. */
 #include <errno.h>
 
+#include "processors/engine/rescale/growth.h"
 #include "processors/engine/runner/conversions.h"
 #include "processors/engine/runner/runner.h"
-#include "processors/growth.h"
 #include "processors/positions.h"
 #include "processors/processor.h"
 #include "protocol/base/mem.h"

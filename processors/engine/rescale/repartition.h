@@ -11,10 +11,10 @@
  * Steps 2 and 4 are one write batch each, step 3 needs many. After a crash in step 3, the whole
  * move is repeated: it reads up to the stored ends, so it does not find the rows that it wrote.
  */
-#ifndef PROCESSORS_REPARTITION_H
-#define PROCESSORS_REPARTITION_H
+#ifndef PROCESSORS_ENGINE_RESCALE_REPARTITION_H
+#define PROCESSORS_ENGINE_RESCALE_REPARTITION_H
 
-#include "processors/growth.h"
+#include "processors/engine/rescale/growth.h"
 
 struct repartition;
 

@@ -20,8 +20,8 @@
  *     u8 0 (not a checkpoint) | u8 version | u8 0, or 1 + hash while the state moves | u32 tasks
  *   | u32 marks × { uuid topic | u32 partition | u32 partitions | u64 offset }
  */
-#ifndef PROCESSORS_GROWTH_H
-#define PROCESSORS_GROWTH_H
+#ifndef PROCESSORS_ENGINE_RESCALE_GROWTH_H
+#define PROCESSORS_ENGINE_RESCALE_GROWTH_H
 
 #include "processors/engine.h"
 

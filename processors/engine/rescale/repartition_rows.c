@@ -1,5 +1,5 @@
 /* Reads the rows of a processor, and sorts them by the tasks that get them. */
-#include "processors/repartition_rows.h"
+#include "processors/engine/rescale/repartition_rows.h"
 
 #include <errno.h>
 

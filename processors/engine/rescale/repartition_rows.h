@@ -2,8 +2,8 @@
  * repartition_rows.h - reads the rows of a processor, and sorts them by the tasks that get them.
  * See repartition.h.
  */
-#ifndef PROCESSORS_REPARTITION_ROWS_H
-#define PROCESSORS_REPARTITION_ROWS_H
+#ifndef PROCESSORS_ENGINE_RESCALE_REPARTITION_ROWS_H
+#define PROCESSORS_ENGINE_RESCALE_REPARTITION_ROWS_H
 
 #include "processors/engine.h"
 #include "processors/state/home.h"

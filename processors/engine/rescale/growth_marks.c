@@ -1,5 +1,5 @@
 /* The marks of a growth: in memory, and in storage. See growth.h. */
-#include "processors/growth.h"
+#include "processors/engine/rescale/growth.h"
 
 #include "protocol/base/mem.h"
 

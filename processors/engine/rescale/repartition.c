@@ -1,11 +1,11 @@
 /* Moves the rows of a stopped processor to more tasks. See repartition.h. */
-#include "processors/repartition.h"
+#include "processors/engine/rescale/repartition.h"
 
 #include <errno.h>
 #include <string.h>
 
+#include "processors/engine/rescale/repartition_rows.h"
 #include "processors/positions.h"
-#include "processors/repartition_rows.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
 
