@@ -30,7 +30,7 @@
 #include "broker/shares/share_coordinator.h"
 #include "broker/transactions/producer_ids.h"
 #include "broker/transactions/transaction_coordinator.h"
-#include "processors/processors.h"
+#include "processors/engine/processors.h"
 #include "protocol/base/mem.h"
 
 /* ---- one turn of the event loop ---- */

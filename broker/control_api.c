@@ -6,7 +6,7 @@
 #include "broker/control.h"
 #include "broker/metrics_json.h"
 #include "broker/request/request.h"
-#include "processors/processors.h"
+#include "processors/engine/processors.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
 #include "protocol/text/url_passwords.h"

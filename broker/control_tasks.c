@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "broker/control.h"
-#include "processors/transfer.h"
+#include "processors/engine/transfer.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/base64.h"
 #include "storage/write/error_text.h"

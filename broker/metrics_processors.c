@@ -1,7 +1,7 @@
 /* metrics_processors.c - collects the metrics of stream processors. See metrics.h. */
 #include "broker/metrics.h"
 #include "broker/request/broker.h"
-#include "processors/processors.h"
+#include "processors/engine/processors.h"
 #include "protocol/base/mem.h"
 
 /* The counters of a processor. processors_each returns them only until its next call. */

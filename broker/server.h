@@ -22,8 +22,8 @@
 #include "broker/network/work_threads.h"
 #include "broker/request/broker.h"
 #include "broker/sql/service.h"
+#include "processors/engine/workers.h"
 #include "processors/include/millrace/processor.h"
-#include "processors/workers.h"
 #include "protocol/base/scope.h"
 
 enum { SERVER_STOP_MS = 10000 };

@@ -13,7 +13,7 @@
 
 #include "broker/request/broker.h"
 #include "broker/request/connection.h"
-#include "processors/workers.h"
+#include "processors/engine/workers.h"
 #include "protocol/base/arena.h"
 #include "protocol/kafka/header.h"
 #include "tests/sim/machine/sim.h"

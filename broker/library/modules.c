@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "broker/library/library.h"
-#include "processors/processors.h"
+#include "processors/engine/processors.h"
 #include "protocol/base/mem.h"
 
 struct module_load {

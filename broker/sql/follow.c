@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "broker/sql/operation.h"
-#include "processors/listing.h"
+#include "processors/engine/listing.h"
 #include "processors/sql/catalog/declare.h"
 #include "processors/sql/language/names.h"
 #include "processors/sql/live/module.h"

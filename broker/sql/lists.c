@@ -3,7 +3,7 @@
 #include <inttypes.h>
 
 #include "broker/sql/lists.h"
-#include "processors/listing.h"
+#include "processors/engine/listing.h"
 #include "processors/sql/language/words.h"
 #include "protocol/base/mem.h"
 #include "protocol/formats/json/json.h"

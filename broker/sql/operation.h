@@ -8,7 +8,7 @@
 #define BROKER_SQL_OPERATION_H
 
 #include "broker/sql/service.h"
-#include "processors/processors.h"
+#include "processors/engine/processors.h"
 
 struct operation {
     struct sql_service *service;

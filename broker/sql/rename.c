@@ -9,7 +9,7 @@
 
 #include "broker/sql/declaration.h"
 #include "broker/sql/operation.h"
-#include "processors/listing.h"
+#include "processors/engine/listing.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
 

@@ -12,8 +12,8 @@
 
 #include "broker/sql/catalog.h"
 #include "broker/sql/log_source.h"
+#include "processors/engine/workers.h"
 #include "processors/sql/live/script.h"
-#include "processors/workers.h"
 
 enum {
     SQL_CURSORS_MAX = 32,

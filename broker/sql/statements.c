@@ -3,7 +3,7 @@
 
 #include "broker/sql/declaration.h"
 #include "broker/sql/operation.h"
-#include "processors/listing.h"
+#include "processors/engine/listing.h"
 #include "processors/sql/adhoc/infer.h"
 #include "processors/sql/adhoc/registered.h"
 #include "processors/sql/language/names.h"

@@ -30,7 +30,7 @@
 #include "broker/request/response.h"
 #include "broker/request/topic_name.h"
 #include "broker/topics/config_view.h"
-#include "processors/processors.h"
+#include "processors/engine/processors.h"
 #include "protocol/base/mem.h"
 #include "protocol/kafka/error.h"
 #include "protocol/kafka/messages.h"

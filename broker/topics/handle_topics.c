@@ -31,7 +31,7 @@
 #include "broker/topics/config_view.h"
 #include "broker/topics/create_topics.h"
 #include "broker/topics/topic_change.h"
-#include "processors/processors.h"
+#include "processors/engine/processors.h"
 #include "protocol/kafka/error.h"
 #include "protocol/kafka/messages.h"
 #include "storage/topic_config.h"

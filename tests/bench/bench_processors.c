@@ -23,9 +23,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "processors/engine/processors.h"
 #include "processors/isolation/worker_process.h"
 #include "processors/plugin/module.h"
-#include "processors/processors.h"
 #include "protocol/base/mem.h"
 #include "protocol/kafka/record.h"
 #include "tests/bench/real_platform.h"

@@ -26,7 +26,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "processors/workers.h"
+#include "processors/engine/workers.h"
 #include "protocol/base/mem.h"
 #include "protocol/kafka/batch.h"
 #include "protocol/kafka/record.h"

@@ -12,7 +12,7 @@
 #ifndef TESTS_BENCH_REAL_PLATFORM_H
 #define TESTS_BENCH_REAL_PLATFORM_H
 
-#include "processors/processors.h"
+#include "processors/engine/processors.h"
 #include "storage/storage.h"
 
 struct real_platform {

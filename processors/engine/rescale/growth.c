@@ -1,9 +1,9 @@
 /* Decides when the state of a processor moves to more tasks. See growth.h. */
 #include "processors/engine/rescale/growth.h"
 
+#include "processors/engine/processor.h"
 #include "processors/engine/rescale/repartition.h"
 #include "processors/engine/runner/runner.h"
-#include "processors/processor.h"
 #include "protocol/base/mem.h"
 
 /* ---- where the tasks stop -------------------------------------------------------------------- */

@@ -23,7 +23,7 @@
 #ifndef PROCESSORS_ENGINE_RESCALE_GROWTH_H
 #define PROCESSORS_ENGINE_RESCALE_GROWTH_H
 
-#include "processors/engine.h"
+#include "processors/engine/engine.h"
 
 enum {
     /* Clients ask for the partitions of a topic at least every 5 minutes by default

@@ -4,8 +4,8 @@
 #include <errno.h>
 #include <string.h>
 
+#include "processors/engine/positions.h"
 #include "processors/engine/rescale/repartition_rows.h"
-#include "processors/positions.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
 

@@ -5,7 +5,7 @@
 #ifndef PROCESSORS_ENGINE_RESCALE_REPARTITION_ROWS_H
 #define PROCESSORS_ENGINE_RESCALE_REPARTITION_ROWS_H
 
-#include "processors/engine.h"
+#include "processors/engine/engine.h"
 #include "processors/state/home.h"
 
 enum {

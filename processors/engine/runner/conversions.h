@@ -7,7 +7,7 @@
 #ifndef PROCESSORS_ENGINE_RUNNER_CONVERSIONS_H
 #define PROCESSORS_ENGINE_RUNNER_CONVERSIONS_H
 
-#include "processors/engine.h"
+#include "processors/engine/engine.h"
 
 /* After a start of the broker, before the loop runs: find the conversions that have not ended, also
  * those of processors that are not loaded. */

@@ -2,7 +2,7 @@
 #ifndef PROCESSORS_ENGINE_RUNNER_GLOBALS_H
 #define PROCESSORS_ENGINE_RUNNER_GLOBALS_H
 
-#include "processors/engine.h"
+#include "processors/engine/engine.h"
 
 /* Return whether the processor declares a global table. */
 bool globals_exist(const struct processor *processor);

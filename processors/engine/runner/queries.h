@@ -8,7 +8,7 @@
 #ifndef PROCESSORS_ENGINE_RUNNER_QUERIES_H
 #define PROCESSORS_ENGINE_RUNNER_QUERIES_H
 
-#include "processors/processors.h"
+#include "processors/engine/processors.h"
 #include "processors/task/query.h"
 #include "protocol/base/list.h"
 

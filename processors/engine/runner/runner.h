@@ -5,7 +5,7 @@
 #ifndef PROCESSORS_ENGINE_RUNNER_RUNNER_H
 #define PROCESSORS_ENGINE_RUNNER_RUNNER_H
 
-#include "processors/engine.h"
+#include "processors/engine/engine.h"
 
 /* ---- runner.c -------------------------------------------------------------------------------- */
 

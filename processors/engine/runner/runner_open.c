@@ -1,11 +1,11 @@
 /* Creates the task of a runner from its last checkpoint, and frees it. See runner.c. */
 #include <errno.h>
 
+#include "processors/engine/positions.h"
+#include "processors/engine/processor.h"
 #include "processors/engine/rescale/growth.h"
 #include "processors/engine/runner/conversions.h"
 #include "processors/engine/runner/runner.h"
-#include "processors/positions.h"
-#include "processors/processor.h"
 #include "protocol/base/mem.h"
 
 /* Return from where to where to process a partition. A power cut can have shortened its log. */

@@ -8,7 +8,7 @@
 #ifndef TESTS_SIM_PROCESSORS_ENGINE_H
 #define TESTS_SIM_PROCESSORS_ENGINE_H
 
-#include "processors/processors.h"
+#include "processors/engine/processors.h"
 #include "protocol/kafka/record.h"
 #include "tests/sim/machine/sim.h"
 

@@ -1,7 +1,7 @@
 /* The threads that run processors: the order of jobs, `done` on the event loop's thread, and many
  * workers at the same time. (Criterion does not work with ThreadSanitizer, so bench_processors
  * tests the threads with ThreadSanitizer.) */
-#include "processors/workers.h"
+#include "processors/engine/workers.h"
 
 #include <poll.h>
 #include <pthread.h>

@@ -8,16 +8,16 @@
  *                 │  worker)    └─ ...
  *                 └─ processor ...
  */
-#ifndef PROCESSORS_ENGINE_H
-#define PROCESSORS_ENGINE_H
+#ifndef PROCESSORS_ENGINE_ENGINE_H
+#define PROCESSORS_ENGINE_ENGINE_H
 
+#include "processors/engine/processors.h"
+#include "processors/engine/runs.h"
 #include "processors/isolation/worker_process.h"
 #include "processors/loaders/plugin.h"
 #include "processors/loop/activity.h"
 #include "processors/loop/restarts.h"
 #include "processors/loop/writers.h"
-#include "processors/processors.h"
-#include "processors/runs.h"
 #include "processors/task/task.h"
 
 struct processors {

@@ -3,9 +3,9 @@
 #include <errno.h>
 #include <string.h>
 
+#include "processors/engine/processor.h"
 #include "processors/engine/rescale/growth.h"
 #include "processors/plugin/targets.h"
-#include "processors/processor.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
 

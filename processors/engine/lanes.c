@@ -6,7 +6,7 @@
 #include <sched.h>
 #include <string.h>
 
-#include "processors/engine.h"
+#include "processors/engine/engine.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
 

@@ -7,12 +7,12 @@
  * continue or the new ones start. To rewind to a time, the offsets of all inputs are looked up
  * before.
  */
-#include "processors/rewind.h"
+#include "processors/engine/rewind.h"
 
 #include <errno.h>
 #include <string.h>
 
-#include "processors/processor.h"
+#include "processors/engine/processor.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
 

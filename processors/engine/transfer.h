@@ -4,10 +4,10 @@
  *
  * Call these functions on the thread of the event loop.
  */
-#ifndef PROCESSORS_TRANSFER_H
-#define PROCESSORS_TRANSFER_H
+#ifndef PROCESSORS_ENGINE_TRANSFER_H
+#define PROCESSORS_ENGINE_TRANSFER_H
 
-#include "processors/processors.h"
+#include "processors/engine/processors.h"
 
 /* The encoded saved tasks of one processor. A zeroed struct is empty. */
 struct transfer {

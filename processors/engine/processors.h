@@ -14,17 +14,17 @@
  * A plugin runs in a worker process (isolation/worker_process.h), so it can't harm the broker.
  * Built-in modules, and plugins that are loaded as trusted, run on a thread of the broker.
  */
-#ifndef PROCESSORS_PROCESSORS_H
-#define PROCESSORS_PROCESSORS_H
+#ifndef PROCESSORS_ENGINE_PROCESSORS_H
+#define PROCESSORS_ENGINE_PROCESSORS_H
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
+#include "processors/engine/workers.h"
 #include "processors/include/millrace/processor.h"
 #include "processors/plugin/settings.h"
 #include "processors/task/task.h"
-#include "processors/workers.h"
 #include "protocol/base/check.h"
 #include "storage/storage.h"
 

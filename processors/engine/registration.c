@@ -12,7 +12,7 @@
  */
 #include <errno.h>
 
-#include "processors/engine.h"
+#include "processors/engine/engine.h"
 #include "protocol/base/mem.h"
 
 enum { ENTRY_VERSION = 3, SETTINGS_MAX = 10000, FLAG_TRUSTED = 1, FLAG_BOUNDED = 2 };

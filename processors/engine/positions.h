@@ -1,8 +1,8 @@
 /* positions.h - where the tasks of a processor begin to read, and where they stop. */
-#ifndef PROCESSORS_POSITIONS_H
-#define PROCESSORS_POSITIONS_H
+#ifndef PROCESSORS_ENGINE_POSITIONS_H
+#define PROCESSORS_ENGINE_POSITIONS_H
 
-#include "processors/processor.h"
+#include "processors/engine/processor.h"
 
 /* Add the checkpoints of a processor that is being loaded to `writes`. A task without a checkpoint
  * starts as the setting `start` says. If the run is bounded, it stops at the current ends of the

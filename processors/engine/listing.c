@@ -1,5 +1,5 @@
 /* Describes the loaded processors for `processors_each`: state, positions, lag, counters. */
-#include "processors/listing.h"
+#include "processors/engine/listing.h"
 
 #include <stdint.h>
 #include <string.h>

@@ -8,7 +8,7 @@
  * Only the thread that has removed a job from a list may use this job. The locks of the two lists
  * make what one thread wrote visible to the other.
  */
-#include "processors/workers.h"
+#include "processors/engine/workers.h"
 
 #include <errno.h>
 #include <pthread.h>

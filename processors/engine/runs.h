@@ -2,10 +2,10 @@
  * runs.h - bounded runs: requests to load processors that wait until these have processed
  * everything (processors_load.until_end).
  */
-#ifndef PROCESSORS_RUNS_H
-#define PROCESSORS_RUNS_H
+#ifndef PROCESSORS_ENGINE_RUNS_H
+#define PROCESSORS_ENGINE_RUNS_H
 
-#include "processors/processors.h"
+#include "processors/engine/processors.h"
 
 struct processor;
 

@@ -2,10 +2,10 @@
  * processor.h - functions that the processor*.c files share. engine.h declares `struct processor`
  * and the functions for other files, and processor.c explains the whole.
  */
-#ifndef PROCESSORS_PROCESSOR_H
-#define PROCESSORS_PROCESSOR_H
+#ifndef PROCESSORS_ENGINE_PROCESSOR_H
+#define PROCESSORS_ENGINE_PROCESSOR_H
 
-#include "processors/engine.h"
+#include "processors/engine/engine.h"
 
 /* The message for a load request whose name is in use. */
 #define PROCESSOR_EXISTS                                                                           \

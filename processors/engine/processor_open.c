@@ -10,9 +10,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "processors/engine/processor.h"
 #include "processors/plugin/internal_topics.h"
 #include "processors/plugin/module.h"
-#include "processors/processor.h"
 #include "processors/sql/live/module.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"

@@ -17,9 +17,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "processors/engine/positions.h"
 #include "processors/engine/rescale/growth.h"
 #include "processors/engine/rescale/repartition.h"
-#include "processors/positions.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
 #include "storage/write/error_text.h"

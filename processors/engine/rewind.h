@@ -1,8 +1,8 @@
 /* rewind.h - starts processors again at other positions. processors.h has the request. */
-#ifndef PROCESSORS_REWIND_H
-#define PROCESSORS_REWIND_H
+#ifndef PROCESSORS_ENGINE_REWIND_H
+#define PROCESSORS_ENGINE_REWIND_H
 
-#include "processors/processors.h"
+#include "processors/engine/processors.h"
 
 /* Return the position in a partition to which the request rewinds. */
 int64_t rewind_position(const struct processors_rewind *rewind, const struct log *log);

@@ -1,12 +1,12 @@
 /* Converts between the checkpoints in STORE_TASK and saved tasks. See transfer.h. */
-#include "processors/transfer.h"
+#include "processors/engine/transfer.h"
 
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "processors/engine/processor.h"
 #include "processors/loop/saved_task.h"
-#include "processors/processor.h"
 #include "protocol/base/mem.h"
 
 PRINTF_LIKE(3, 4)

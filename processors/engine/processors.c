@@ -5,19 +5,19 @@
  * The callback `done` of a request must not be called during processors_load or processors_unload.
  * So if these functions refuse a request, a timer that expires at once calls `done`.
  */
-#include "processors/processors.h"
+#include "processors/engine/processors.h"
 
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "processors/engine/processor.h"
 #include "processors/engine/rescale/growth.h"
+#include "processors/engine/rewind.h"
 #include "processors/engine/runner/conversions.h"
 #include "processors/isolation/secret_paths.h"
 #include "processors/plugin/internal_topics.h"
-#include "processors/processor.h"
-#include "processors/rewind.h"
 #include "protocol/base/mem.h"
 
 /* ---- refused requests ------------------------------------------------------------------------ */

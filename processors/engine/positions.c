@@ -5,10 +5,10 @@
  * checkpoint of each task, unless the task is to read everything from the start, as it does without
  * one.
  */
-#include "processors/positions.h"
+#include "processors/engine/positions.h"
 
-#include "processors/processor.h"
-#include "processors/rewind.h"
+#include "processors/engine/processor.h"
+#include "processors/engine/rewind.h"
 #include "protocol/base/mem.h"
 
 /* Return the saved position in a partition, or NULL. */

@@ -17,10 +17,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "processors/engine/processor.h"
 #include "processors/engine/rescale/growth.h"
 #include "processors/engine/runner/globals.h"
 #include "processors/engine/runner/runner.h"
-#include "processors/processor.h"
 #include "protocol/base/mem.h"
 
 /* ---- memory ---------------------------------------------------------------------------------- */

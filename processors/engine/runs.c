@@ -1,11 +1,11 @@
 /* Responds to the requests for bounded runs. See runs.h. */
-#include "processors/runs.h"
+#include "processors/engine/runs.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "processors/engine.h"
+#include "processors/engine/engine.h"
 #include "protocol/base/mem.h"
 
 bool runs_has_finished(const struct processor *processor)

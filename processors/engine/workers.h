@@ -5,8 +5,8 @@
  * The broker gives each worker a thread. Tests and the simulation use a work pool of their own
  * instead, so that they decide when jobs run.
  */
-#ifndef PROCESSORS_WORKERS_H
-#define PROCESSORS_WORKERS_H
+#ifndef PROCESSORS_ENGINE_WORKERS_H
+#define PROCESSORS_ENGINE_WORKERS_H
 
 #include <pthread.h>
 #include <stdbool.h>

@@ -9,7 +9,7 @@
  */
 #include <string.h>
 
-#include "processors/processor.h"
+#include "processors/engine/processor.h"
 #include "protocol/base/fields.h"
 #include "protocol/base/mem.h"
 

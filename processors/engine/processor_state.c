@@ -2,7 +2,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "processors/processor.h"
+#include "processors/engine/processor.h"
 #include "protocol/base/mem.h"
 
 static bool note_found(void *context, struct bytes key, struct bytes value, uint64_t lsn)
