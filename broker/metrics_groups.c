@@ -2,9 +2,9 @@
 #include <stdio.h>
 
 #include "broker/metrics.h"
+#include "broker/persistence/committed_offset.h"
+#include "broker/persistence/group_partition.h"
 #include "broker/request/broker.h"
-#include "broker/request/committed_offset.h"
-#include "broker/request/group_partition.h"
 #include "protocol/base/mem.h"
 
 /* A committed offset. The pointers are valid until the next log_commit. */

@@ -13,8 +13,8 @@
 
 #include "broker/authentication/credentials.h"
 #include "broker/authentication/token_keys.h"
+#include "broker/persistence/commit.h"
 #include "broker/request/broker.h"
-#include "broker/request/commit.h"
 #include "protocol/base/mem.h"
 #include "storage/platform/clock_steps.h"
 

@@ -7,10 +7,10 @@
  * write-ahead log is full, the request waits for space (request_park) and then starts again.
  */
 #include "broker/authentication/credentials.h"
+#include "broker/persistence/commit.h"
 #include "broker/request/access.h"
 #include "broker/request/api.h"
 #include "broker/request/broker.h"
-#include "broker/request/commit.h"
 #include "broker/request/response.h"
 #include "broker/request/topic_name.h"
 #include "protocol/kafka/error.h"

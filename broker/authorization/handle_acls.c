@@ -11,9 +11,9 @@
 
 #include "broker/authorization/rule_names.h"
 #include "broker/authorization/stored_rules.h"
+#include "broker/persistence/commit.h"
 #include "broker/request/api.h"
 #include "broker/request/broker.h"
-#include "broker/request/commit.h"
 #include "broker/request/response.h"
 #include "protocol/kafka/error.h"
 #include "protocol/kafka/messages.h"

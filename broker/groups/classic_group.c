@@ -32,7 +32,7 @@
 #include <string.h>
 
 #include "broker/groups/consumer_protocol.h"
-#include "broker/request/mutation.h"
+#include "broker/persistence/mutation.h"
 #include "protocol/base/mem.h"
 #include "protocol/kafka/error.h"
 

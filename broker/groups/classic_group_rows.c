@@ -16,7 +16,7 @@
 #include <string.h>
 
 #include "broker/groups/classic_group.h"
-#include "broker/request/mutation.h"
+#include "broker/persistence/mutation.h"
 #include "protocol/base/mem.h"
 
 /* ---- write ---- */

@@ -33,7 +33,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "broker/request/mutation.h"
+#include "broker/persistence/mutation.h"
 #include "protocol/base/mem.h"
 #include "protocol/kafka/error.h"
 

@@ -22,7 +22,7 @@
 
 #include "broker/groups/classic_group.h"
 #include "broker/groups/consumer_group.h"
-#include "broker/request/committed_offset.h"
+#include "broker/persistence/committed_offset.h"
 #include "protocol/base/bytes.h"
 #include "protocol/kafka/uuid.h"
 

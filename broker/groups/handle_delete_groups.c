@@ -14,11 +14,11 @@
 
 #include "broker/groups/group_coordinator.h"
 #include "broker/groups/handle_groups.h"
+#include "broker/persistence/commit.h"
+#include "broker/persistence/mutation.h"
 #include "broker/request/access.h"
 #include "broker/request/api.h"
 #include "broker/request/broker.h"
-#include "broker/request/commit.h"
-#include "broker/request/mutation.h"
 #include "broker/request/response.h"
 #include "broker/request/topic_name.h"
 #include "broker/transactions/transaction_coordinator.h"

@@ -9,8 +9,8 @@
  * A response that shows the state of a group waits until that state is durable (group->lsn).
  */
 #include "broker/groups/handle_groups.h"
+#include "broker/persistence/mutation.h"
 #include "broker/request/access.h"
-#include "broker/request/mutation.h"
 
 #include <string.h>
 

@@ -5,9 +5,9 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "broker/persistence/commit.h"
+#include "broker/persistence/committed_offset.h"
 #include "broker/request/broker.h"
-#include "broker/request/commit.h"
-#include "broker/request/committed_offset.h"
 #include "protocol/text/c_locale.h"
 #include "storage/storage.h"
 

@@ -31,10 +31,10 @@
 #include <string.h>
 
 #include "broker/groups/group_coordinator.h"
+#include "broker/persistence/commit.h"
+#include "broker/persistence/mutation.h"
 #include "broker/request/broker.h"
-#include "broker/request/commit.h"
 #include "broker/request/internal_rows.h"
-#include "broker/request/mutation.h"
 #include "broker/transactions/transaction_coordinator.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/numbers.h"

@@ -11,8 +11,8 @@
 
 #include "broker/groups/group_coordinator.h"
 #include "broker/internal_topics/internal_topics.h"
+#include "broker/persistence/commit.h"
 #include "broker/request/broker.h"
-#include "broker/request/commit.h"
 #include "protocol/base/mem.h"
 #include "storage/storage.h"
 

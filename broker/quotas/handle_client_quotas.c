@@ -9,11 +9,11 @@
  * One write batch makes all changes, and the response waits until it is durable. If the write-ahead
  * log is full, the request waits for space (request_park) and then starts again.
  */
+#include "broker/persistence/commit.h"
 #include "broker/quotas/quotas.h"
 #include "broker/request/access.h"
 #include "broker/request/api.h"
 #include "broker/request/broker.h"
-#include "broker/request/commit.h"
 #include "broker/request/response.h"
 #include "broker/request/topic_name.h"
 #include "protocol/kafka/error.h"

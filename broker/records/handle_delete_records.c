@@ -12,10 +12,10 @@
 #include <errno.h>
 #include <string.h>
 
+#include "broker/persistence/commit.h"
 #include "broker/request/access.h"
 #include "broker/request/api.h"
 #include "broker/request/broker.h"
-#include "broker/request/commit.h"
 #include "broker/request/response.h"
 #include "broker/request/topic_name.h"
 #include "protocol/kafka/error.h"

@@ -45,12 +45,12 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "broker/persistence/commit.h"
 #include "broker/records/validation.h"
 #include "broker/request/access.h"
 #include "broker/request/api.h"
 #include "broker/request/broker.h"
 #include "broker/request/client_log.h"
-#include "broker/request/commit.h"
 #include "broker/request/connection_state.h"
 #include "broker/request/response.h"
 #include "broker/request/topic_name.h"

@@ -11,10 +11,10 @@
  */
 #include <errno.h>
 
+#include "broker/persistence/mutation.h"
 #include "broker/request/access.h"
 #include "broker/request/api.h"
 #include "broker/request/broker.h"
-#include "broker/request/mutation.h"
 #include "broker/request/response.h"
 #include "broker/shares/share_config.h"
 #include "broker/shares/share_request.h"

@@ -25,9 +25,9 @@
 #include <string.h>
 
 #include "broker/groups/group_coordinator.h"
+#include "broker/persistence/commit.h"
+#include "broker/persistence/mutation.h"
 #include "broker/request/broker.h"
-#include "broker/request/commit.h"
-#include "broker/request/mutation.h"
 #include "broker/shares/share_config.h"
 #include "protocol/base/mem.h"
 #include "protocol/kafka/error.h"

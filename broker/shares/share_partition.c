@@ -14,7 +14,7 @@
 
 #include <errno.h>
 
-#include "broker/request/mutation.h"
+#include "broker/persistence/mutation.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/varint.h"
 

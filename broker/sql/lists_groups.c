@@ -4,8 +4,8 @@
 #include <stdlib.h>
 
 #include "broker/groups/group_coordinator.h"
-#include "broker/request/committed_offset.h"
-#include "broker/request/group_partition.h"
+#include "broker/persistence/committed_offset.h"
+#include "broker/persistence/group_partition.h"
 #include "broker/sql/lists.h"
 #include "protocol/base/mem.h"
 #include "protocol/formats/json/json.h"

@@ -8,7 +8,7 @@
 #ifndef BROKER_TOPICS_CREATE_TOPICS_H
 #define BROKER_TOPICS_CREATE_TOPICS_H
 
-#include "broker/request/commit.h"
+#include "broker/persistence/commit.h"
 #include "broker/request/request.h"
 #include "broker/request/topic_name.h"
 

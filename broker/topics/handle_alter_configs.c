@@ -23,10 +23,10 @@
 #include <string.h>
 
 #include "broker/config/dynamic_config.h"
+#include "broker/persistence/commit.h"
 #include "broker/request/access.h"
 #include "broker/request/api.h"
 #include "broker/request/broker.h"
-#include "broker/request/commit.h"
 #include "broker/request/response.h"
 #include "broker/request/topic_name.h"
 #include "broker/topics/config_view.h"

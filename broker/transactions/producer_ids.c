@@ -8,8 +8,8 @@
 
 #include <errno.h>
 
+#include "broker/persistence/commit.h"
 #include "broker/request/broker.h"
-#include "broker/request/commit.h"
 #include "protocol/base/mem.h"
 
 struct producer_ids {

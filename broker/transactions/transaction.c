@@ -22,7 +22,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "broker/request/mutation.h"
+#include "broker/persistence/mutation.h"
 #include "protocol/base/cursor.h"
 #include "protocol/base/mem.h"
 #include "protocol/kafka/error.h"

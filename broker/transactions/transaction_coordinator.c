@@ -27,13 +27,13 @@
 #include <xxhash.h>
 
 #include "broker/config/config.h"
+#include "broker/persistence/commit.h"
+#include "broker/persistence/committed_offset.h"
+#include "broker/persistence/mutation.h"
+#include "broker/persistence/state_limit.h"
+#include "broker/persistence/unload_list.h"
 #include "broker/request/broker.h"
-#include "broker/request/commit.h"
-#include "broker/request/committed_offset.h"
 #include "broker/request/internal_rows.h"
-#include "broker/request/mutation.h"
-#include "broker/request/state_limit.h"
-#include "broker/request/unload_list.h"
 #include "broker/transactions/producer_ids.h"
 #include "protocol/base/mem.h"
 #include "protocol/kafka/error.h"

@@ -135,7 +135,7 @@ test('regression_seeds', files('regression_seeds.py'), suite: 'sim', timeout: 30
   env: ['MILLRACE_BUILD=' + meson.project_build_root()],
   depends: [sim_broker, sim_groups, sim_processors, sim_shares, sim_storage])
 
-# The same simulations with deliberate errors in the coordinators (broker/request/mutation.h), for
+# The same simulations with deliberate errors in the coordinators (broker/persistence/mutation.h), for
 # tests/sim/broker/coordinator_mutants.py.
 broker_mutants_lib = static_library('broker_mutants', broker_sources, include_directories: broker_includes,
   c_args: '-DMILLRACE_MUTANTS', build_by_default: false,

@@ -3,7 +3,7 @@
 
     MILLRACE_BUILD=build tests/sim/broker/coordinator_mutants.py [--seconds=N] [--list] [NAME...]
 
-broker/request/mutation.h names the errors. Build the simulations of groups, transactions and share groups with them,
+broker/persistence/mutation.h names the errors. Build the simulations of groups, transactions and share groups with them,
 and run each program with one error after the other (all, or those named), for N seconds each (default 20) or until it
 fails: then the error is caught. Without an error all programs must pass first. Exit 1 when an error was not caught.
 """
@@ -19,7 +19,7 @@ PROGRAMS = (("mutant_groups", "15000"), ("mutant_transactions", "20000"), ("muta
 
 
 def mutations() -> dict[str, str]:
-    text = (ROOT / "broker/request/mutation.h").read_text()
+    text = (ROOT / "broker/persistence/mutation.h").read_text()
     return dict(re.findall(r'^    X\((\w+), "(.*)"\)', text, re.M))
 
 

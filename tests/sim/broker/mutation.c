@@ -1,6 +1,6 @@
-/* Turns on the mutation (broker/request/mutation.h) that the environment variable MILLRACE_MUTATION
- * names. */
-#include "broker/request/mutation.h"
+/* Turns on the mutation (broker/persistence/mutation.h) that the environment variable
+ * MILLRACE_MUTATION names. */
+#include "broker/persistence/mutation.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,7 +20,7 @@ static int find_chosen(void)
             return i;
     if (name && *name) {
         (void)fprintf(
-            stderr, "MILLRACE_MUTATION=%s: broker/request/mutation.h has no such name\n", name);
+            stderr, "MILLRACE_MUTATION=%s: broker/persistence/mutation.h has no such name\n", name);
         exit(2);
     }
     return MUTATION_COUNT;

@@ -5,7 +5,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "broker/request/commit.h"
+#include "broker/persistence/commit.h"
 #include "broker/request/connection.h"
 #include "protocol/base/mem.h"
 #include "protocol/kafka/error.h"

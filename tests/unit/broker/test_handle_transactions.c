@@ -10,8 +10,8 @@
 
 #include <stdio.h>
 
+#include "broker/persistence/state_limit.h"
 #include "broker/records/partition.h"
-#include "broker/request/state_limit.h"
 #include "broker/transactions/transaction_coordinator.h"
 #include "protocol/base/mem.h"
 

@@ -8,8 +8,8 @@
 #include <stdio.h>
 
 #include "broker/groups/group_coordinator.h"
-#include "broker/request/commit.h"
-#include "broker/request/state_limit.h"
+#include "broker/persistence/commit.h"
+#include "broker/persistence/state_limit.h"
 #include "protocol/base/mem.h"
 #include "protocol/kafka/error.h"
 #include "protocol/kafka/messages.h"

@@ -3,8 +3,8 @@
  * loads a group or a transaction from the store; a short time later a timer removes it again,
  * unless it is in use then.
  */
-#ifndef BROKER_REQUEST_UNLOAD_LIST_H
-#define BROKER_REQUEST_UNLOAD_LIST_H
+#ifndef BROKER_PERSISTENCE_UNLOAD_LIST_H
+#define BROKER_PERSISTENCE_UNLOAD_LIST_H
 
 #include "protocol/base/list.h"
 #include "storage/platform/platform.h"

@@ -1,5 +1,5 @@
 /* See state_limit.h. */
-#include "broker/request/state_limit.h"
+#include "broker/persistence/state_limit.h"
 
 #include "broker/request/internal_rows.h"
 #include "storage/platform/platform.h"

@@ -1,7 +1,7 @@
 /* See committed_offset.h. */
-#include "broker/request/committed_offset.h"
+#include "broker/persistence/committed_offset.h"
 
-#include "broker/request/mutation.h"
+#include "broker/persistence/mutation.h"
 #include "storage/storage.h"
 
 /* The value, little-endian:

@@ -6,8 +6,8 @@
  *
  * So the rows of a group are next to each other, and within the group the rows of a topic.
  */
-#ifndef BROKER_REQUEST_GROUP_PARTITION_H
-#define BROKER_REQUEST_GROUP_PARTITION_H
+#ifndef BROKER_PERSISTENCE_GROUP_PARTITION_H
+#define BROKER_PERSISTENCE_GROUP_PARTITION_H
 
 #include <stdbool.h>
 #include <stdint.h>

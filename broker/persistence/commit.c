@@ -1,5 +1,5 @@
 /* See commit.h. */
-#include "broker/request/commit.h"
+#include "broker/persistence/commit.h"
 
 #include <errno.h>
 

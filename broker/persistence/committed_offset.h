@@ -2,13 +2,13 @@
  * committed_offset.h - encodes and decodes the rows of STORE_OFFSET: one for each group and
  * partition with a committed offset.
  */
-#ifndef BROKER_REQUEST_COMMITTED_OFFSET_H
-#define BROKER_REQUEST_COMMITTED_OFFSET_H
+#ifndef BROKER_PERSISTENCE_COMMITTED_OFFSET_H
+#define BROKER_PERSISTENCE_COMMITTED_OFFSET_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "broker/request/group_partition.h"
+#include "broker/persistence/group_partition.h"
 #include "protocol/base/bytes.h"
 #include "protocol/kafka/uuid.h"
 

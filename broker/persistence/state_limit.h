@@ -3,8 +3,8 @@
  * their committed offsets, or transactional ids. A warning is logged when three quarters of the
  * share are used.
  */
-#ifndef BROKER_REQUEST_STATE_LIMIT_H
-#define BROKER_REQUEST_STATE_LIMIT_H
+#ifndef BROKER_PERSISTENCE_STATE_LIMIT_H
+#define BROKER_PERSISTENCE_STATE_LIMIT_H
 
 #include <stdbool.h>
 #include <stddef.h>

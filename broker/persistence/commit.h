@@ -9,8 +9,8 @@
  * in flight are in broker->commits. In a simulated crash their write batches are never done, and
  * commits_destroy frees them.
  */
-#ifndef BROKER_REQUEST_COMMIT_H
-#define BROKER_REQUEST_COMMIT_H
+#ifndef BROKER_PERSISTENCE_COMMIT_H
+#define BROKER_PERSISTENCE_COMMIT_H
 
 #include "broker/request/request.h"
 #include "storage/storage.h"

@@ -7,8 +7,8 @@
  * tests/sim/broker/coordinator_mutants.py, has chosen. Names that begin with SHARE_ concern share
  * groups only.
  */
-#ifndef BROKER_REQUEST_MUTATION_H
-#define BROKER_REQUEST_MUTATION_H
+#ifndef BROKER_PERSISTENCE_MUTATION_H
+#define BROKER_PERSISTENCE_MUTATION_H
 
 #include <stdbool.h>
 

@@ -1,5 +1,5 @@
 /* See group_partition.h. */
-#include "broker/request/group_partition.h"
+#include "broker/persistence/group_partition.h"
 
 #include <string.h>
 
