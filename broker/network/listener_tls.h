@@ -3,7 +3,7 @@
 #define BROKER_NETWORK_LISTENER_TLS_H
 
 #include "broker/network/listener.h"
-#include "broker/security/tls_context.h"
+#include "broker/tls/tls_context.h"
 
 /* Load the certificates of all TLS listeners. Returns 0, or -EINVAL after an error, which is
  * logged. */

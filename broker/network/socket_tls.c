@@ -27,8 +27,8 @@
 
 #include "broker/request/client_log.h"
 #include "broker/request/login.h"
-#include "broker/security/tls_context.h"
-#include "broker/security/tls_hello.h"
+#include "broker/tls/tls_context.h"
+#include "broker/tls/tls_hello.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/scope.h"
 

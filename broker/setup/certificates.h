@@ -6,8 +6,8 @@
 #ifndef BROKER_SETUP_CERTIFICATES_H
 #define BROKER_SETUP_CERTIFICATES_H
 
-#include "broker/security/keystore.h"
 #include "broker/setup/host_names.h"
+#include "broker/tls/keystore.h"
 
 enum {
     AUTHORITY_DAYS = 20 * 365,

@@ -8,7 +8,7 @@
 #include <poll.h>
 #include <strings.h>
 
-#include "broker/security/keystore.h"
+#include "broker/tls/keystore.h"
 #include "protocol/base/mem.h"
 #include "tools/bench/properties.h"
 

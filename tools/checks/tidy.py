@@ -47,7 +47,7 @@ CONFINED = {
     "http_parser.h": ["tools/", "broker/"],
     "seccomp.h": ["processors/isolation/sandbox.c"],
     "sqlite3.h": ["processors/sql/adhoc/"],
-    "openssl/ssl.h": ["broker/security/", "broker/network/socket_tls.c", "tools/bench/tls.c"],
+    "openssl/ssl.h": ["broker/tls/", "broker/network/socket_tls.c", "tools/bench/tls.c"],
 }
 
 # Calls, why they are banned, and the folders in which they are. Plugins and tests are programs of their own.

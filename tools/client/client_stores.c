@@ -10,7 +10,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "broker/security/keystore.h"
+#include "broker/tls/keystore.h"
 #include "protocol/base/mem.h"
 
 /* One key of the file, and where its properties and errors go. */

@@ -8,8 +8,8 @@
 #include <openssl/pem.h>
 #include <unistd.h>
 
-#include "broker/security/keystore.h"
-#include "broker/security/tls_context.h"
+#include "broker/tls/keystore.h"
+#include "broker/tls/tls_context.h"
 #include "protocol/base/mem.h"
 #include "tests/test.h"
 #include "tests/unit/jks_sample.h"

@@ -1,7 +1,7 @@
 /* test_principal_rules.c - names of clients from the subjects of their certificates. */
 #include <errno.h>
 
-#include "broker/security/principal_rules.h"
+#include "broker/tls/principal_rules.h"
 #include "protocol/base/mem.h"
 #include "tests/test.h"
 

@@ -11,8 +11,8 @@
 #include <unistd.h>
 
 #include "broker/request/login.h"
-#include "broker/security/tls_context.h"
-#include "broker/security/tls_hello.h"
+#include "broker/tls/tls_context.h"
+#include "broker/tls/tls_hello.h"
 #include "protocol/base/mem.h"
 #include "tests/test.h"
 #include "tests/unit/broker/certificate_test.h"

@@ -5,8 +5,8 @@
  * that. The header can be divided among segments and records, and TLS 1.3 can ask for a second
  * ClientHello. So the bytes are inspected while OpenSSL reads them.
  */
-#ifndef BROKER_SECURITY_TLS_HELLO_H
-#define BROKER_SECURITY_TLS_HELLO_H
+#ifndef BROKER_TLS_TLS_HELLO_H
+#define BROKER_TLS_TLS_HELLO_H
 
 #include <openssl/ssl.h>
 #include <stdbool.h>

@@ -1,6 +1,6 @@
 /* See tls_hello.h. Without read-ahead, OpenSSL handles each record before it reads the next one. So
  * its state at a read tells whether a ClientHello begins. */
-#include "broker/security/tls_hello.h"
+#include "broker/tls/tls_hello.h"
 
 #include <openssl/err.h>
 

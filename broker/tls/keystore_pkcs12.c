@@ -17,7 +17,7 @@
 #include <openssl/pkcs12.h>
 #include <openssl/provider.h>
 
-#include "broker/security/keystore.h"
+#include "broker/tls/keystore.h"
 #include "protocol/base/mem.h"
 
 static const char trusted_key_usage[] = "2.16.840.1.113894.746875.1.1";

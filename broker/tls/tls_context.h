@@ -6,8 +6,8 @@
  * compression. Sessions are not resumed: Kafka's connections are long, and each client certificate
  * is checked again.
  */
-#ifndef BROKER_SECURITY_TLS_CONTEXT_H
-#define BROKER_SECURITY_TLS_CONTEXT_H
+#ifndef BROKER_TLS_TLS_CONTEXT_H
+#define BROKER_TLS_TLS_CONTEXT_H
 
 #include <openssl/ssl.h>
 

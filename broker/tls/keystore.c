@@ -1,5 +1,5 @@
 /* keystore.c - recognizes the format of a keystore, and sorts the certificates. */
-#include "broker/security/keystore.h"
+#include "broker/tls/keystore.h"
 
 #include <errno.h>
 #include <openssl/err.h>

@@ -6,8 +6,8 @@
  * L or U at its end for lower and upper case. The first rule whose pattern matches the whole
  * subject is used. Patterns are Java's regular expressions, and run with PCRE2.
  */
-#ifndef BROKER_SECURITY_PRINCIPAL_RULES_H
-#define BROKER_SECURITY_PRINCIPAL_RULES_H
+#ifndef BROKER_TLS_PRINCIPAL_RULES_H
+#define BROKER_TLS_PRINCIPAL_RULES_H
 
 #include <openssl/x509.h>
 

@@ -13,7 +13,7 @@
 #include <openssl/err.h>
 #include <openssl/sha.h>
 
-#include "broker/security/keystore.h"
+#include "broker/tls/keystore.h"
 #include "protocol/base/cursor.h"
 #include "protocol/base/mem.h"
 

@@ -1,13 +1,13 @@
 /* See tls_context.h. */
-#include "broker/security/tls_context.h"
+#include "broker/tls/tls_context.h"
 
 #include <errno.h>
 #include <openssl/err.h>
 #include <stdatomic.h>
 
 #include "broker/config/config_table.h"
-#include "broker/security/keystore.h"
-#include "broker/security/principal_rules.h"
+#include "broker/tls/keystore.h"
+#include "broker/tls/principal_rules.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/scope.h"
 #include "protocol/text/c_locale.h"

@@ -9,7 +9,7 @@
 #include <openssl/err.h>
 #include <openssl/pem.h>
 
-#include "broker/security/keystore.h"
+#include "broker/tls/keystore.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
 

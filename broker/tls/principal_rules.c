@@ -1,6 +1,6 @@
 /* See principal_rules.h. */
 #define PCRE2_CODE_UNIT_WIDTH 8
-#include "broker/security/principal_rules.h"
+#include "broker/tls/principal_rules.h"
 
 #include <errno.h>
 #include <pcre2.h>

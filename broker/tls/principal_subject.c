@@ -6,7 +6,7 @@
  */
 #include <openssl/objects.h>
 
-#include "broker/security/principal_rules.h"
+#include "broker/tls/principal_rules.h"
 
 static const char *attribute_name(int nid)
 {

@@ -2,7 +2,7 @@
 #include <errno.h>
 
 #include "broker/config/config.h"
-#include "broker/security/tls_context.h"
+#include "broker/tls/tls_context.h"
 
 struct tls_settings tls_settings_of(
     const struct broker_config *config, const struct listener_config *of)

@@ -4,8 +4,8 @@
  * The format is recognized from the content, because Java reads both PKCS12 and JKS files if
  * ssl.keystore.type is JKS, its default.
  */
-#ifndef BROKER_SECURITY_KEYSTORE_H
-#define BROKER_SECURITY_KEYSTORE_H
+#ifndef BROKER_TLS_KEYSTORE_H
+#define BROKER_TLS_KEYSTORE_H
 
 #include <openssl/evp.h>
 #include <openssl/x509.h>
