@@ -67,8 +67,8 @@
 
 #include <jansson.h>
 
-#include "broker/http_server.h"
 #include "broker/metrics.h"
+#include "broker/network/http_server.h"
 #include "broker/network/listener.h"
 #include "broker/request/broker.h"
 

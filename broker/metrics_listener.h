@@ -7,8 +7,8 @@
 #ifndef BROKER_METRICS_LISTENER_H
 #define BROKER_METRICS_LISTENER_H
 
-#include "broker/http_server.h"
 #include "broker/metrics.h"
+#include "broker/network/http_server.h"
 
 enum {
     METRICS_CLIENTS_MAX = 8,

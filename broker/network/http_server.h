@@ -5,8 +5,8 @@
  * A client that needs more than `timeout_ms` to send the request is disconnected, and so is one
  * that needs more to read the response.
  */
-#ifndef BROKER_HTTP_SERVER_H
-#define BROKER_HTTP_SERVER_H
+#ifndef BROKER_NETWORK_HTTP_SERVER_H
+#define BROKER_NETWORK_HTTP_SERVER_H
 
 #include <http_parser.h>
 #include <uv.h>

@@ -4,7 +4,7 @@
  * If a client disconnects while its request is processed, its struct is kept until the service has
  * responded.
  */
-#include "broker/http_server.h"
+#include "broker/network/http_server.h"
 
 #include "broker/network/watch.h"
 #include "protocol/base/mem.h"
