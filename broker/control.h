@@ -67,7 +67,7 @@
 
 #include <jansson.h>
 
-#include "broker/metrics.h"
+#include "broker/metrics/metrics.h"
 #include "broker/network/http_server.h"
 #include "broker/network/listener.h"
 #include "broker/request/broker.h"

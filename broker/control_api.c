@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include "broker/control.h"
-#include "broker/metrics_json.h"
+#include "broker/metrics/metrics_json.h"
 #include "broker/request/request.h"
 #include "processors/engine/processors.h"
 #include "protocol/base/mem.h"

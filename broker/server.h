@@ -16,7 +16,7 @@
 
 #include "broker/config/config.h"
 #include "broker/control.h"
-#include "broker/metrics_listener.h"
+#include "broker/metrics/metrics_listener.h"
 #include "broker/network/listener.h"
 #include "broker/network/wakeup.h"
 #include "broker/network/work_threads.h"

@@ -1,6 +1,6 @@
 /*
  * traffic.h - counts requests, errors, and the records and bytes of each topic, for the metrics
- * (broker/metrics.h).
+ * (broker/metrics/metrics.h).
  *
  * The counters are plain integers of the event loop's thread. They start at 0 with the process.
  */

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""list.py - writes the tables of tools/manual/metrics.md from the table of metrics in broker/metrics_table.c.
+"""list.py - writes the tables of tools/manual/metrics.md from the table of metrics in broker/metrics/metrics_table.c.
 
 tools/metrics/list.py           replace the tables in the page
 tools/metrics/list.py --check   compare them; exit 1 if they differ
@@ -10,7 +10,7 @@ import re
 import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-SOURCE = ROOT / "broker" / "metrics_table.c"
+SOURCE = ROOT / "broker" / "metrics" / "metrics_table.c"
 PAGE = ROOT / "tools" / "manual" / "metrics.md"
 MARK = "<!-- tools/metrics/list.py writes everything below this line. -->\n"
 SECTION = re.compile(r"/\* -- (.+?) -- \*/")

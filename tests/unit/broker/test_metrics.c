@@ -1,5 +1,5 @@
 /* Histograms, and the text formats of metrics. */
-#include "broker/metrics_text.h"
+#include "broker/metrics/metrics_text.h"
 #include "tests/test.h"
 
 TEST(histogram, puts_times_into_buckets)

@@ -13,7 +13,7 @@ import typing
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 import harness
 
-TOPICS_MAX = 1000  # METRICS_TOPICS_MAX in broker/metrics.h
+TOPICS_MAX = 1000  # METRICS_TOPICS_MAX in broker/metrics/metrics.h
 Labels = tuple[tuple[str, str], ...]
 LABEL = r'(\w+)="((?:[^"\\\n]|\\["\\n])*)"'
 SAMPLE = re.compile(r'(\w+)(?:\{(' + LABEL + r'(?:,' + LABEL + r')*)\})? (-?[0-9.]+)')

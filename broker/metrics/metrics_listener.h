@@ -4,10 +4,10 @@
  * There is no access control: each client can read the names of topics and groups. So the address
  * should not be public.
  */
-#ifndef BROKER_METRICS_LISTENER_H
-#define BROKER_METRICS_LISTENER_H
+#ifndef BROKER_METRICS_METRICS_LISTENER_H
+#define BROKER_METRICS_METRICS_LISTENER_H
 
-#include "broker/metrics.h"
+#include "broker/metrics/metrics.h"
 #include "broker/network/http_server.h"
 
 enum {

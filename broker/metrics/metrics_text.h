@@ -5,12 +5,12 @@
  * Texts of users are in label values only, with \\, " and line ends escaped. Bytes that are not
  * UTF-8, and NUL, become U+FFFD.
  */
-#ifndef BROKER_METRICS_TEXT_H
-#define BROKER_METRICS_TEXT_H
+#ifndef BROKER_METRICS_METRICS_TEXT_H
+#define BROKER_METRICS_METRICS_TEXT_H
 
 #include <stdbool.h>
 
-#include "broker/metrics.h"
+#include "broker/metrics/metrics.h"
 
 struct metrics_text {
     struct out out;

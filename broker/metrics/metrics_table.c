@@ -4,7 +4,7 @@
  * tools/metrics/list.py reads the rows as text and writes tools/manual/metrics.md from them. The
  * names of counters end in _total, as OpenMetrics demands.
  */
-#include "broker/metrics.h"
+#include "broker/metrics/metrics.h"
 
 static const struct metric table[METRIC_COUNT] = {
     /* -- The process -- */

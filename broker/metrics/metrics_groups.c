@@ -1,7 +1,7 @@
 /* metrics_groups.c - collects committed offsets and the lag of groups. See metrics.h. */
 #include <stdio.h>
 
-#include "broker/metrics.h"
+#include "broker/metrics/metrics.h"
 #include "broker/persistence/committed_offset.h"
 #include "broker/persistence/group_partition.h"
 #include "broker/request/broker.h"

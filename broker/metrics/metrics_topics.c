@@ -1,7 +1,7 @@
 /* metrics_topics.c - collects the metrics of topics and partitions. See metrics.h. */
 #include <stdio.h>
 
-#include "broker/metrics.h"
+#include "broker/metrics/metrics.h"
 #include "broker/request/broker.h"
 #include "broker/request/topic_name.h"
 #include "protocol/base/mem.h"

@@ -1,12 +1,12 @@
 /* See metrics_listener.h. */
-#include "broker/metrics_listener.h"
+#include "broker/metrics/metrics_listener.h"
 
 #include <errno.h>
 #include <netdb.h>
 #include <string.h>
 
 #include "broker/config/config.h"
-#include "broker/metrics_text.h"
+#include "broker/metrics/metrics_text.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
 

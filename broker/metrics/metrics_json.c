@@ -1,7 +1,7 @@
 /* See metrics_json.h. */
-#include "broker/metrics_json.h"
+#include "broker/metrics/metrics_json.h"
 
-#include "broker/metrics.h"
+#include "broker/metrics/metrics.h"
 
 struct writer {
     json_t *metrics, *samples; /* `samples` belongs to the present metric */

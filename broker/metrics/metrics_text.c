@@ -1,5 +1,5 @@
 /* See metrics_text.h. */
-#include "broker/metrics_text.h"
+#include "broker/metrics/metrics_text.h"
 
 #include <string.h>
 

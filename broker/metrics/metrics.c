@@ -1,5 +1,5 @@
 /* metrics.c - collects the metrics of the broker itself. See metrics.h. */
-#include "broker/metrics.h"
+#include "broker/metrics/metrics.h"
 
 #include <stdio.h>
 #include <sys/resource.h>

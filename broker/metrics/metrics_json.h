@@ -7,8 +7,8 @@
  * of "value", "count", "sum" and "buckets": a list of [limit in seconds, count up to this limit].
  * Texts that are not UTF-8 are changed as in metrics_text.h.
  */
-#ifndef BROKER_METRICS_JSON_H
-#define BROKER_METRICS_JSON_H
+#ifndef BROKER_METRICS_METRICS_JSON_H
+#define BROKER_METRICS_METRICS_JSON_H
 
 #include <jansson.h>
 

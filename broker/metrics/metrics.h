@@ -12,8 +12,8 @@
  * in the order of their names, are summed under the topic METRICS_OTHERS, which cannot be the name
  * of a topic.
  */
-#ifndef BROKER_METRICS_H
-#define BROKER_METRICS_H
+#ifndef BROKER_METRICS_METRICS_H
+#define BROKER_METRICS_METRICS_H
 
 #include <stddef.h>
 #include <stdint.h>

@@ -1,5 +1,5 @@
 /* metrics_processors.c - collects the metrics of stream processors. See metrics.h. */
-#include "broker/metrics.h"
+#include "broker/metrics/metrics.h"
 #include "broker/request/broker.h"
 #include "processors/engine/processors.h"
 #include "protocol/base/mem.h"

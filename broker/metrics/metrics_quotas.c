@@ -1,5 +1,5 @@
 /* metrics_quotas.c - collects for how long clients were throttled. See metrics.h. */
-#include "broker/metrics.h"
+#include "broker/metrics/metrics.h"
 #include "broker/quotas/quotas.h"
 #include "broker/request/broker.h"
 
