@@ -15,7 +15,7 @@
 #include <uv.h>
 
 #include "broker/config/config.h"
-#include "broker/control.h"
+#include "broker/control/control.h"
 #include "broker/metrics/metrics_listener.h"
 #include "broker/network/listener.h"
 #include "broker/network/wakeup.h"

@@ -9,7 +9,7 @@
 
 #include <stdio.h>
 
-#include "broker/state_json.h"
+#include "broker/control/state_json.h"
 #include "protocol/base/mem.h"
 #include "storage/platform/clock.h"
 #include "tools/client/line.h"

@@ -18,7 +18,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "broker/state_json.h"
+#include "broker/control/state_json.h"
 #include "processors/driver/driver.h"
 #include "processors/loaders/plugin.h"
 #include "protocol/base/mem.h"

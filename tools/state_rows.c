@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "broker/state_json.h"
+#include "broker/control/state_json.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/terminal.h"
 #include "tools/table.h"

@@ -1,7 +1,7 @@
 /*
  * state_rows.h - collects the rows of a store, and prints them in the order of their keys.
  *
- * Rows have the form of broker/state_json.h.
+ * Rows have the form of broker/control/state_json.h.
  */
 #ifndef TOOLS_STATE_ROWS_H
 #define TOOLS_STATE_ROWS_H

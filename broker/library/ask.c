@@ -1,4 +1,5 @@
-/* millrace_ask and millrace_pass: the control API without a socket. See broker/control.h. */
+/* millrace_ask and millrace_pass: the control API without a socket. See
+ * broker/control/control.h. */
 #include <string.h>
 
 #include "broker/config/json_text.h"

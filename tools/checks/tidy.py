@@ -98,7 +98,7 @@ EXEMPT = {
     ("calls", "storage/disk/disk_boot.c"): "a part of it that reads /proc and /sys",
     ("calls", "broker/serve.c"): "the one place that reads the environment and the properties file",
     ("calls", "broker/library/program.c"): "PATH is where programs are searched for",
-    ("calls", "broker/control.c"): "a stale socket is no file of the data; libuv binds the new one",
+    ("calls", "broker/control/control.c"): "a stale socket is no file of the data; libuv binds the new one",
     ("calls", "broker/daemon.c"): "the process of `millrace serve`: its environment and its end",
     ("calls", "broker/server.c"): "makes the first random number",
     ("calls", "broker/setup/setup_files.c"): "files that exist before the storage has opened its disk",

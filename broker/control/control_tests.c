@@ -2,7 +2,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "broker/control.h"
+#include "broker/control/control.h"
 #include "broker/request/faults.h"
 #include "protocol/base/mem.h"
 #include "storage/disk/disk_memory.h"

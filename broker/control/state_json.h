@@ -9,8 +9,8 @@
  *
  * A key or value that is not UTF-8, or that has a NUL, becomes "key_base64" or "value_base64".
  */
-#ifndef BROKER_STATE_JSON_H
-#define BROKER_STATE_JSON_H
+#ifndef BROKER_CONTROL_STATE_JSON_H
+#define BROKER_CONTROL_STATE_JSON_H
 
 #include <jansson.h>
 

@@ -1,5 +1,5 @@
 /* state_json.c - see state_json.h. */
-#include "broker/state_json.h"
+#include "broker/control/state_json.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -62,8 +62,8 @@
  * The response to a request that fails is {"error": text} with a status of 4xx or 5xx. See also
  * http_server.h.
  */
-#ifndef BROKER_CONTROL_H
-#define BROKER_CONTROL_H
+#ifndef BROKER_CONTROL_CONTROL_H
+#define BROKER_CONTROL_CONTROL_H
 
 #include <jansson.h>
 

@@ -4,7 +4,7 @@
 
 #include "broker/authorization/rule_names.h"
 #include "broker/authorization/stored_rules.h"
-#include "broker/control.h"
+#include "broker/control/control.h"
 #include "protocol/base/mem.h"
 #include "storage/write/error_text.h"
 

@@ -2,7 +2,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "broker/control.h"
+#include "broker/control/control.h"
 #include "broker/topics/topic_change.h"
 #include "protocol/base/mem.h"
 

@@ -4,7 +4,7 @@
  * http_server.h receives the requests, control_handle processes them. Malformed JSON gets status
  * 400.
  */
-#include "broker/control.h"
+#include "broker/control/control.h"
 
 #include <errno.h>
 #include <stdio.h>

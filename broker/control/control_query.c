@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "broker/control.h"
-#include "broker/state_json.h"
+#include "broker/control/control.h"
+#include "broker/control/state_json.h"
 #include "processors/engine/runner/queries.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"

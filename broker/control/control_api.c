@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "broker/control.h"
+#include "broker/control/control.h"
 #include "broker/metrics/metrics_json.h"
 #include "broker/request/request.h"
 #include "processors/engine/processors.h"

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "broker/authentication/credentials.h"
-#include "broker/control.h"
+#include "broker/control/control.h"
 #include "protocol/base/mem.h"
 #include "protocol/kafka/error.h"
 #include "protocol/text/base64.h"

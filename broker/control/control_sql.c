@@ -2,7 +2,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "broker/control.h"
+#include "broker/control/control.h"
 #include "broker/sql/service.h"
 #include "protocol/base/mem.h"
 
