@@ -135,6 +135,13 @@ broker_sources = files(
   'request/response.c',
   'request/topic_name.c',
   'request/traffic.c',
+  'server/broker.c',
+  'server/daemon.c',
+  'server/notify.c',
+  'server/serve.c',
+  'server/server.c',
+  'server/server_disk.c',
+  'server/server_files.c',
   'setup/certificates.c',
   'setup/host_names.c',
   'setup/secure_setup.c',
@@ -192,13 +199,6 @@ broker_sources = files(
   'transactions/producer_ids.c',
   'transactions/transaction.c',
   'transactions/transaction_coordinator.c',
-  'broker.c',
-  'daemon.c',
-  'notify.c',
-  'serve.c',
-  'server.c',
-  'server_disk.c',
-  'server_files.c',
 )
 install_headers('include/millrace/millrace.h', subdir: 'millrace')
 broker_includes = [root_include, include_directories('include', '../processors/include')]

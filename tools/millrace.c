@@ -12,7 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "broker/serve.h"
+#include "broker/server/serve.h"
 #include "processors/isolation/spawn.h"
 #include "processors/isolation/worker_main.h"
 #include "protocol/base/mem.h"

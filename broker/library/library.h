@@ -18,7 +18,7 @@
 
 #include "broker/include/millrace/millrace.h"
 #include "broker/library/log_queue.h"
-#include "broker/server.h"
+#include "broker/server/server.h"
 #include "protocol/base/scope.h"
 
 enum library_state {

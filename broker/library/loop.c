@@ -7,7 +7,7 @@
 
 #include "broker/library/library.h"
 #include "broker/network/watch.h"
-#include "broker/server_files.h"
+#include "broker/server/server_files.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
 #include "storage/disk/disk_memory.h"

@@ -7,4 +7,4 @@ tools_client_main += attempt_log_source + committed_source + outbox_source + sna
   'changelogs.c', 'clients.c', 'connection.c', 'coordinator.c', 'feed.c', 'fetch.c', 'fetcher.c', 'job.c', 'layout.c',
   'leaders.c', 'library_producer.c', 'member.c', 'metrics.c', 'own_producer.c', 'positions.c', 'produce.c',
   'restore.c', 'retry.c', 'service.c', 'steps.c', 'transaction.c', 'worker.c',
-  '../../broker/notify.c')
+  '../../broker/server/notify.c')

@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "broker/notify.h"
+#include "broker/server/notify.h"
 #include "protocol/base/mem.h"
 #include "tools/client/interrupt.h"
 #include "tools/cluster/metrics.h"

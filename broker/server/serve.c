@@ -4,7 +4,7 @@
  * This file parses the few options itself, because broker/ must not depend on the option tables of
  * tools/.
  */
-#include "broker/serve.h"
+#include "broker/server/serve.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -15,8 +15,8 @@
 
 #include "broker/config/config.h"
 #include "broker/config/config_print.h"
-#include "broker/daemon.h"
 #include "broker/request/api.h"
+#include "broker/server/daemon.h"
 #include "broker/setup/secure_setup.h"
 #include "broker/tls/tls_context.h"
 #include "protocol/base/mem.h"

@@ -1,5 +1,5 @@
 /* notify.c - implements the protocol that sd_notify(3) and sd_watchdog_enabled(3) describe. */
-#include "broker/notify.h"
+#include "broker/server/notify.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -8,8 +8,8 @@
  * With clock=manual, time stands still until server_pass. The server finishes all that can be done
  * at this time, and then calls the quiet_waiters.
  */
-#ifndef BROKER_SERVER_H
-#define BROKER_SERVER_H
+#ifndef BROKER_SERVER_SERVER_H
+#define BROKER_SERVER_SERVER_H
 
 #include <stdatomic.h>
 #include <uv.h>

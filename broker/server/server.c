@@ -9,7 +9,7 @@
  * If the storage fails to write or sync a file, the broker can make no more records durable, so the
  * server stops. If the disk is only full, it continues.
  */
-#include "broker/server.h"
+#include "broker/server/server.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -17,7 +17,7 @@
 #include <unistd.h>
 
 #include "broker/network/watch.h"
-#include "broker/server_disk.h"
+#include "broker/server/server_disk.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/thread.h"
 #include "protocol/text/c_locale.h"

@@ -1,5 +1,5 @@
 /* Opens the disk of a server. See server_disk.h. */
-#include "broker/server_disk.h"
+#include "broker/server/server_disk.h"
 
 #include <errno.h>
 #include <string.h>

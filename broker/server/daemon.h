@@ -7,8 +7,8 @@
  * second SIGTERM or SIGINT ends the process at once; the next start then recovers from the
  * write-ahead log. If SIGHUP was ignored at the start (nohup), it stays ignored.
  */
-#ifndef BROKER_DAEMON_H
-#define BROKER_DAEMON_H
+#ifndef BROKER_SERVER_DAEMON_H
+#define BROKER_SERVER_DAEMON_H
 
 #include "broker/config/config.h"
 

@@ -4,7 +4,7 @@
  * If the storage fails to write or sync a file, the process logs the error and aborts, because it
  * can make no more records durable.
  */
-#include "broker/daemon.h"
+#include "broker/server/daemon.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -15,9 +15,9 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "broker/notify.h"
-#include "broker/server.h"
-#include "broker/server_files.h"
+#include "broker/server/notify.h"
+#include "broker/server/server.h"
+#include "broker/server/server_files.h"
 #include "broker/setup/secure_setup.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"

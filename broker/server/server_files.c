@@ -1,5 +1,5 @@
 /* The share of the process's limits that a server uses. See server_files.h. */
-#include "broker/server_files.h"
+#include "broker/server/server_files.h"
 
 #include <sys/resource.h>
 

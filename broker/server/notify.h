@@ -5,8 +5,8 @@
  * The caller reads the environment variables NOTIFY_SOCKET, WATCHDOG_USEC and WATCHDOG_PID, and
  * passes their values to notify_init.
  */
-#ifndef BROKER_NOTIFY_H
-#define BROKER_NOTIFY_H
+#ifndef BROKER_SERVER_NOTIFY_H
+#define BROKER_SERVER_NOTIFY_H
 
 #include <stdint.h>
 #include <sys/socket.h>

@@ -1,6 +1,6 @@
 /* server_files.h - the share of the process's limits that a server uses. */
-#ifndef BROKER_SERVER_FILES_H
-#define BROKER_SERVER_FILES_H
+#ifndef BROKER_SERVER_SERVER_FILES_H
+#define BROKER_SERVER_SERVER_FILES_H
 
 #include "broker/config/config.h"
 
