@@ -13,9 +13,9 @@
 #include "broker/authorization/rule_names.h"
 #include "broker/request/access.h"
 #include "protocol/base/mem.h"
-#include "tools/print_json.h"
-#include "tools/process_request.h"
-#include "tools/table.h"
+#include "tools/cli/print_json.h"
+#include "tools/cli/process_request.h"
+#include "tools/cli/table.h"
 
 struct acl_settings {
     struct process_settings process;

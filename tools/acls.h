@@ -2,7 +2,7 @@
 #ifndef TOOLS_ACLS_H
 #define TOOLS_ACLS_H
 
-#include "tools/command.h"
+#include "tools/cli/command.h"
 
 extern const struct command acls_commands[];
 

@@ -24,21 +24,23 @@ embed = files('generators/embed.py')
 embedded = custom_target('embedded.c', output: 'embedded.c', depend_files: template_inputs,
   command: [python, embed, '@OUTPUT@', template_arguments])
 
-tools_lib = static_library('tools', 'client/interrupt.c', 'client/when.c', 'character.c', 'command.c', 'control.c',
-  'client_program.c', 'link.c', 'link_request.c', 'print_json.c', 'process.c', 'process_load.c', 'process_request.c',
-  'process_rewind.c', 'process_run.c', 'process_show.c', 'table.c', 'template.c', 'top_figures.c', 'top_screen.c',
+tools_lib = static_library('tools', 'cli/interrupt.c', 'cli/when.c', 'cli/character.c', 'cli/command.c',
+  'cli/control.c',
+  'cli/client_program.c', 'link.c', 'link_request.c', 'cli/print_json.c', 'process.c', 'process_load.c',
+  'cli/process_request.c',
+  'process_rewind.c', 'process_run.c', 'process_show.c', 'cli/table.c', 'template.c', 'top_figures.c', 'top_screen.c',
   embedded,
   dependencies: [protocol_dep, jansson_dep, http_parser_dep], include_directories: root_include)
 tools_dep = declare_dependency(link_with: tools_lib,
   dependencies: [protocol_dep, jansson_dep, http_parser_dep])
-tools_millrace_main = files('acls.c', 'fatal_signal.c', 'millrace.c', 'process_query.c', 'process_test.c',
+tools_millrace_main = files('acls.c', 'cli/fatal_signal.c', 'millrace.c', 'process_query.c', 'process_test.c',
   'state_rows.c', 'storage.c', 'top.c', 'top_terminal.c', 'users.c')
 
 # What the client commands do without librdkafka, so that unit tests can do without it too.
 tools_text_lib = static_library('tools_text',
-  'client/input.c', 'client/line.c', 'client/record.c',
-  'client/record_format.c',
-  'client/text.c', 'console/guard.c', 'console/history.c', 'console/position.c', 'console/post_body.c',
+  'cli/input.c', 'cli/line.c', 'cli/record.c',
+  'cli/record_format.c',
+  'cli/text.c', 'console/guard.c', 'console/history.c', 'console/position.c', 'console/post_body.c',
   'console/url.c', 'console/value.c', 'mirror/copy_map.c', 'bench/latency.c',
   dependencies: [protocol_dep, jansson_dep])
 tools_text_dep = declare_dependency(link_with: tools_text_lib, dependencies: [tools_dep])

@@ -16,15 +16,15 @@
 #include "protocol/base/bytes.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/terminal.h"
-#include "tools/control.h"
-#include "tools/print_json.h"
+#include "tools/cli/control.h"
+#include "tools/cli/print_json.h"
+#include "tools/cli/table.h"
 #include "tools/process_load.h"
 #include "tools/process_query.h"
 #include "tools/process_rewind.h"
 #include "tools/process_run.h"
 #include "tools/process_show.h"
 #include "tools/process_test.h"
-#include "tools/table.h"
 #include "tools/template.h"
 
 /* ---- list ----------------------------------------------------------------------------------- */

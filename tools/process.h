@@ -2,7 +2,7 @@
 #ifndef TOOLS_PROCESS_H
 #define TOOLS_PROCESS_H
 
-#include "tools/command.h"
+#include "tools/cli/command.h"
 
 extern const struct command process_commands[];
 

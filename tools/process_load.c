@@ -8,7 +8,7 @@
 
 #include "protocol/base/mem.h"
 #include "protocol/text/terminal.h"
-#include "tools/print_json.h"
+#include "tools/cli/print_json.h"
 
 const struct option process_load_options[] = {
     { 'n', "name", "NAME", "name of the processor (default: the one its file declares)", NULL,

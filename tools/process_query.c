@@ -12,10 +12,10 @@
 #include "broker/control/state_json.h"
 #include "protocol/base/mem.h"
 #include "storage/platform/clock.h"
-#include "tools/client/line.h"
-#include "tools/client/when.h"
-#include "tools/control.h"
-#include "tools/print_json.h"
+#include "tools/cli/control.h"
+#include "tools/cli/line.h"
+#include "tools/cli/print_json.h"
+#include "tools/cli/when.h"
 #include "tools/state_rows.h"
 
 enum { ROWS_SPARE = 10000 }; /* with --limit: sort when there are so many more rows */

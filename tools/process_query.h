@@ -2,7 +2,7 @@
 #ifndef TOOLS_PROCESS_QUERY_H
 #define TOOLS_PROCESS_QUERY_H
 
-#include "tools/process_request.h"
+#include "tools/cli/process_request.h"
 
 struct process_query_settings {
     struct process_settings process;

@@ -5,9 +5,9 @@
 
 #include "protocol/base/mem.h"
 #include "protocol/text/terminal.h"
-#include "tools/client/when.h"
-#include "tools/control.h"
-#include "tools/print_json.h"
+#include "tools/cli/control.h"
+#include "tools/cli/print_json.h"
+#include "tools/cli/when.h"
 
 const struct option process_rewind_options[] = {
     { 0, "to", "WHEN",

@@ -13,10 +13,10 @@
 #include "protocol/base/bytes.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/terminal.h"
-#include "tools/client/interrupt.h"
-#include "tools/client_program.h"
-#include "tools/control.h"
-#include "tools/print_json.h"
+#include "tools/cli/client_program.h"
+#include "tools/cli/control.h"
+#include "tools/cli/interrupt.h"
+#include "tools/cli/print_json.h"
 #include "tools/process_load.h"
 
 enum {

@@ -2,7 +2,7 @@
 #ifndef TOOLS_PROCESS_RUN_H
 #define TOOLS_PROCESS_RUN_H
 
-#include "tools/command.h"
+#include "tools/cli/command.h"
 
 extern const struct option process_run_options[];
 int process_run_run(struct settings *base);

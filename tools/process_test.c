@@ -24,11 +24,11 @@
 #include "protocol/base/mem.h"
 #include "protocol/text/terminal.h"
 #include "storage/platform/clock.h"
-#include "tools/client/input.h"
-#include "tools/client/line.h"
-#include "tools/client/record.h"
-#include "tools/fatal_signal.h"
-#include "tools/print_json.h"
+#include "tools/cli/fatal_signal.h"
+#include "tools/cli/input.h"
+#include "tools/cli/line.h"
+#include "tools/cli/print_json.h"
+#include "tools/cli/record.h"
 #include "tools/state_rows.h"
 
 enum {

@@ -2,7 +2,7 @@
 #ifndef TOOLS_PROCESS_TEST_H
 #define TOOLS_PROCESS_TEST_H
 
-#include "tools/command.h"
+#include "tools/cli/command.h"
 
 enum { PROCESS_TEST_ARGUMENTS_MAX = 10000 };
 

@@ -8,7 +8,7 @@
 #include "broker/control/state_json.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/terminal.h"
-#include "tools/table.h"
+#include "tools/cli/table.h"
 
 void state_rows_add(struct state_rows *rows, json_t *row)
 {

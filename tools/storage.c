@@ -23,8 +23,8 @@
 #include "storage/backup/restore.h"
 #include "storage/disk/disk_parents.h"
 #include "storage/recovery/check.h"
-#include "tools/print_json.h"
-#include "tools/process_request.h"
+#include "tools/cli/print_json.h"
+#include "tools/cli/process_request.h"
 
 struct storage_settings {
     struct settings settings;

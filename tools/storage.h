@@ -2,7 +2,7 @@
 #ifndef TOOLS_STORAGE_H
 #define TOOLS_STORAGE_H
 
-#include "tools/command.h"
+#include "tools/cli/command.h"
 
 extern const struct command storage_commands[];
 

@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #include "protocol/base/mem.h"
-#include "tools/embedded.h"
+#include "tools/cli/embedded.h"
 
 int template_check_name(const char *name)
 {

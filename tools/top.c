@@ -16,9 +16,9 @@
 
 #include "protocol/base/mem.h"
 #include "protocol/text/terminal.h"
-#include "tools/control.h"
-#include "tools/print_json.h"
-#include "tools/process_request.h"
+#include "tools/cli/control.h"
+#include "tools/cli/print_json.h"
+#include "tools/cli/process_request.h"
 #include "tools/top_figures.h"
 #include "tools/top_screen.h"
 #include "tools/top_terminal.h"

@@ -2,7 +2,7 @@
 #ifndef TOOLS_TOP_H
 #define TOOLS_TOP_H
 
-#include "tools/command.h"
+#include "tools/cli/command.h"
 
 /* A table with this one command. */
 extern const struct command top_commands[];

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "tools/character.h"
+#include "tools/cli/character.h"
 
 enum {
     NUMBER_COLUMNS = 9, /* of a right-aligned column, with the gap before it */

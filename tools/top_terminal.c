@@ -7,7 +7,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-#include "tools/fatal_signal.h"
+#include "tools/cli/fatal_signal.h"
 
 /* Use the alternate screen, and hide the cursor. */
 #define ENTER "\033[?1049h\033[?25l"

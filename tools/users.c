@@ -22,10 +22,10 @@
 #include "protocol/base/mem.h"
 #include "protocol/text/base64.h"
 #include "protocol/text/terminal.h"
-#include "tools/control.h"
-#include "tools/print_json.h"
-#include "tools/process_request.h"
-#include "tools/table.h"
+#include "tools/cli/control.h"
+#include "tools/cli/print_json.h"
+#include "tools/cli/process_request.h"
+#include "tools/cli/table.h"
 
 enum {
     PASSWORD_SIZE = 1024, /* with the NUL */

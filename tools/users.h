@@ -2,7 +2,7 @@
 #ifndef TOOLS_USERS_H
 #define TOOLS_USERS_H
 
-#include "tools/command.h"
+#include "tools/cli/command.h"
 
 extern const struct command users_commands[];
 

@@ -13,9 +13,9 @@
 #include "protocol/kafka/compress.h"
 #include "protocol/kafka/header.h"
 #include "tools/bench/latency.h"
+#include "tools/cli/command.h"
+#include "tools/cli/interrupt.h"
 #include "tools/client/client_file.h"
-#include "tools/client/interrupt.h"
-#include "tools/command.h"
 #include "tools/link.h"
 
 #define NS_PER_S INT64_C(1000000000)

@@ -2,7 +2,7 @@
 #ifndef BENCH_COMMAND_H
 #define BENCH_COMMAND_H
 
-#include "tools/command.h"
+#include "tools/cli/command.h"
 
 /* A table with this one command. */
 extern const struct command bench_commands[];

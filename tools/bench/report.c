@@ -8,8 +8,8 @@
 #include "protocol/kafka/error.h"
 #include "protocol/text/terminal.h"
 #include "tools/bench/bench.h"
-#include "tools/print_json.h"
-#include "tools/table.h"
+#include "tools/cli/print_json.h"
+#include "tools/cli/table.h"
 
 static void read_clocks(struct bench *bench)
 {

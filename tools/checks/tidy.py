@@ -108,7 +108,7 @@ EXEMPT = {
     ("calls", "processors/isolation/landlock.c"): "names files in the rules of a worker process",
     ("calls", "processors/isolation/sandbox.c"): "writes a file in /proc; ends a worker process",
     ("calls", "processors/isolation/worker_main.c"): "ends a worker process without destructors of its plugin",
-    ("output", "tools/table.c"): "filters each character, as it measures its width",
+    ("output", "tools/cli/table.c"): "filters each character, as it measures its width",
     ("output", "tools/users.c"): "asks for a password on /dev/tty",
     ("calls", "processors/isolation/shared.c"): "gives shared memory its size",
     ("locale", "protocol/text/c_locale.c"): "calls them in the locale C",

@@ -6,8 +6,8 @@
 #ifndef CLIENT_CLIENT_FILE_H
 #define CLIENT_CLIENT_FILE_H
 
+#include "tools/cli/command.h"
 #include "tools/client/client_properties.h"
-#include "tools/command.h"
 
 struct client_file {
     char *path; /* NULL: there is no file */

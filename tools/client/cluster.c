@@ -13,10 +13,10 @@
 
 #include "protocol/base/mem.h"
 #include "protocol/text/terminal.h"
+#include "tools/cli/control.h"
+#include "tools/cli/table.h"
 #include "tools/client/cluster_version.h"
 #include "tools/client/session.h"
-#include "tools/control.h"
-#include "tools/table.h"
 
 enum { VERSION_TIMEOUT_MS = 3000, CONTROL_TIMEOUT_S = 5, PROTOCOL_SIZE = 32 };
 

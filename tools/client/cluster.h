@@ -2,7 +2,7 @@
 #ifndef CLIENT_CLUSTER_H
 #define CLIENT_CLUSTER_H
 
-#include "tools/command.h"
+#include "tools/cli/command.h"
 
 extern const struct command cluster_command;
 

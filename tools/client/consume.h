@@ -8,7 +8,7 @@
 #ifndef CLIENT_CONSUME_H
 #define CLIENT_CONSUME_H
 
-#include "tools/client/interrupt.h"
+#include "tools/cli/interrupt.h"
 #include "tools/client/message.h"
 #include "tools/client/session.h"
 #include "tools/client/start.h"

@@ -14,10 +14,10 @@
 
 #include "protocol/base/mem.h"
 #include "protocol/text/terminal.h"
+#include "tools/cli/table.h"
 #include "tools/client/group_info.h"
 #include "tools/client/metadata.h"
 #include "tools/client/session.h"
-#include "tools/table.h"
 
 /* ---- list ----------------------------------------------------------------------------------- */
 

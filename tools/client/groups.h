@@ -2,7 +2,7 @@
 #ifndef CLIENT_GROUPS_H
 #define CLIENT_GROUPS_H
 
-#include "tools/command.h"
+#include "tools/cli/command.h"
 
 extern const struct command groups_list_command, groups_describe_command; /* groups.c */
 extern const struct command groups_reset_command;

@@ -8,10 +8,10 @@
 #include <stdio.h>
 
 #include "protocol/text/terminal.h"
+#include "tools/cli/table.h"
 #include "tools/client/group_info.h"
 #include "tools/client/groups.h"
 #include "tools/client/targets.h"
-#include "tools/table.h"
 
 enum { ARGUMENTS_MAX = 10000, WHAT_SIZE = 512 };
 

@@ -5,7 +5,7 @@
 #include <librdkafka/rdkafka.h>
 
 #include "protocol/kafka/record.h"
-#include "tools/client/record.h"
+#include "tools/cli/record.h"
 
 /* The headers of a message as the array that struct record needs. Zeroed: empty. The caller frees
  * `items`. */

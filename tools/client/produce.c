@@ -25,13 +25,13 @@
 
 #include "protocol/base/mem.h"
 #include "protocol/text/terminal.h"
-#include "tools/client/input.h"
-#include "tools/client/interrupt.h"
-#include "tools/client/line.h"
-#include "tools/client/record.h"
+#include "tools/cli/input.h"
+#include "tools/cli/interrupt.h"
+#include "tools/cli/line.h"
+#include "tools/cli/record.h"
+#include "tools/cli/text.h"
 #include "tools/client/refusal.h"
 #include "tools/client/sender.h"
-#include "tools/client/text.h"
 
 enum {
     PROGRESS_EVERY_MS = 500,

@@ -2,7 +2,7 @@
 #ifndef CLIENT_PRODUCE_H
 #define CLIENT_PRODUCE_H
 
-#include "tools/command.h"
+#include "tools/cli/command.h"
 
 extern const struct command produce_command;
 

@@ -3,7 +3,7 @@
 #include <unistd.h>
 
 #include "protocol/base/mem.h"
-#include "tools/client/interrupt.h"
+#include "tools/cli/interrupt.h"
 #include "tools/client/message.h"
 #include "tools/client/run.h"
 

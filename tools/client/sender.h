@@ -7,7 +7,7 @@
 #ifndef CLIENT_SENDER_H
 #define CLIENT_SENDER_H
 
-#include "tools/client/record.h"
+#include "tools/cli/record.h"
 #include "tools/client/session.h"
 
 enum { SENDER_REASONS_MAX = 5 }; /* number of error codes that are counted separately */

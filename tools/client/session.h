@@ -10,9 +10,9 @@
 #include <jansson.h>
 #include <librdkafka/rdkafka.h>
 
+#include "tools/cli/command.h"
+#include "tools/cli/print_json.h"
 #include "tools/client/client_file.h"
-#include "tools/command.h"
-#include "tools/print_json.h"
 
 /* The options of all client commands; the first member of their settings. */
 struct common {

@@ -12,7 +12,7 @@
 
 #include "processors/sql/language/token.h"
 #include "protocol/base/bytes.h"
-#include "tools/client/interrupt.h"
+#include "tools/cli/interrupt.h"
 #include "tools/client/session.h"
 #include "tools/client/workbook.h"
 

@@ -5,8 +5,8 @@
 
 #include "protocol/base/mem.h"
 #include "protocol/formats/json/json.h"
+#include "tools/cli/control.h"
 #include "tools/client/sql.h"
-#include "tools/control.h"
 
 struct broker_backend {
     struct sql_backend backend;

@@ -4,8 +4,8 @@
 #include "protocol/base/mem.h"
 #include "protocol/formats/json/json.h"
 #include "protocol/text/terminal.h"
+#include "tools/cli/table.h"
 #include "tools/client/sql.h"
-#include "tools/table.h"
 
 enum { TABLE_CELLS_MAX = 50000 }; /* that are kept to align the columns */
 

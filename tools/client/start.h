@@ -3,9 +3,9 @@
 #ifndef CLIENT_START_H
 #define CLIENT_START_H
 
-#include "tools/client/interrupt.h"
+#include "tools/cli/interrupt.h"
+#include "tools/cli/when.h"
 #include "tools/client/session.h"
-#include "tools/client/when.h"
 
 struct partition {
     int32_t id;

@@ -7,8 +7,8 @@
 #ifndef CLIENT_TARGETS_H
 #define CLIENT_TARGETS_H
 
+#include "tools/cli/when.h"
 #include "tools/client/session.h"
-#include "tools/client/when.h"
 
 struct target {
     const char *topic; /* part of `names` */

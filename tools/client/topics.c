@@ -14,9 +14,9 @@
 #include "protocol/base/bytes.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/terminal.h"
+#include "tools/cli/table.h"
 #include "tools/client/metadata.h"
 #include "tools/client/session.h"
-#include "tools/table.h"
 
 enum { ERROR_TEXT_SIZE = 512, ARGUMENTS_MAX = 10000 };
 

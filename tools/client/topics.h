@@ -2,7 +2,7 @@
 #ifndef CLIENT_TOPICS_H
 #define CLIENT_TOPICS_H
 
-#include "tools/command.h"
+#include "tools/cli/command.h"
 
 extern const struct command topics_list_command, topics_create_command,
     topics_delete_command; /* topics.c */

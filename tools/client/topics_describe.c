@@ -6,10 +6,10 @@
 #include "protocol/base/bytes.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/terminal.h"
+#include "tools/cli/table.h"
 #include "tools/client/metadata.h"
 #include "tools/client/topic_configs.h"
 #include "tools/client/topics.h"
-#include "tools/table.h"
 
 enum { ARGUMENTS_MAX = 10000 };
 

@@ -3,9 +3,9 @@
 #include <stdio.h>
 
 #include "protocol/text/terminal.h"
+#include "tools/cli/table.h"
 #include "tools/client/targets.h"
 #include "tools/client/topics.h"
-#include "tools/table.h"
 
 enum { ARGUMENTS_MAX = 10000, WHAT_SIZE = 512 };
 

@@ -11,7 +11,7 @@
 
 #include "broker/server/notify.h"
 #include "protocol/base/mem.h"
-#include "tools/client/interrupt.h"
+#include "tools/cli/interrupt.h"
 #include "tools/cluster/metrics.h"
 
 enum { TURN_MS = 50, MAINTENANCE_MS = 5000 };

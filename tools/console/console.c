@@ -17,9 +17,9 @@
 #include "protocol/base/mem.h"
 #include "protocol/base/thread.h"
 #include "protocol/text/terminal.h"
-#include "tools/client/interrupt.h"
+#include "tools/cli/control.h"
+#include "tools/cli/interrupt.h"
 #include "tools/console/api.h"
-#include "tools/control.h"
 
 enum {
     CONNECTIONS_MAX = 64,

@@ -1,7 +1,7 @@
 /* group.c - see group.h. */
 #include "tools/console/group.h"
 
-#include "tools/client/when.h"
+#include "tools/cli/when.h"
 #include "tools/console/lag.h"
 
 static json_t *assigned_as_json(const rd_kafka_MemberDescription_t *member)

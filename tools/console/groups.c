@@ -10,7 +10,7 @@
 #include <stdlib.h>
 
 #include "protocol/base/mem.h"
-#include "tools/client/when.h"
+#include "tools/cli/when.h"
 #include "tools/console/console.h"
 #include "tools/console/lag.h"
 

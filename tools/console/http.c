@@ -15,8 +15,8 @@
 #include <unistd.h>
 
 #include "protocol/base/mem.h"
+#include "tools/cli/text.h"
 #include "tools/client/session.h"
-#include "tools/client/text.h"
 
 enum {
     ERROR_SIZE = 2048,

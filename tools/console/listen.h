@@ -4,7 +4,7 @@
 
 #include <sys/socket.h>
 
-#include "tools/command.h"
+#include "tools/cli/command.h"
 
 enum { LISTEN_HOST_SIZE = 256 };
 

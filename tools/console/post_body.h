@@ -4,7 +4,7 @@
 
 #include <jansson.h>
 
-#include "tools/client/record.h"
+#include "tools/cli/record.h"
 
 enum { POST_ERROR_SIZE = 256, POST_HEADERS_MAX = 1000 };
 

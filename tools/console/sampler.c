@@ -4,7 +4,7 @@
 #include <time.h>
 
 #include "protocol/base/thread.h"
-#include "tools/client/when.h"
+#include "tools/cli/when.h"
 #include "tools/console/console.h"
 
 enum {

@@ -9,9 +9,9 @@
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/words.h"
 #include "protocol/base/mem.h"
-#include "tools/client/text.h"
+#include "tools/cli/control.h"
+#include "tools/cli/text.h"
 #include "tools/console/status.h"
-#include "tools/control.h"
 
 /* ---- statements ----------------------------------------------------------------------------- */
 

@@ -13,7 +13,7 @@
 #include <string.h>
 
 #include "protocol/base/mem.h"
-#include "tools/control.h"
+#include "tools/cli/control.h"
 
 enum { CONTROL_TIMEOUT_S = 5 };
 

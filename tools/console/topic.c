@@ -4,8 +4,8 @@
 #include <stdlib.h>
 
 #include "protocol/base/mem.h"
+#include "tools/cli/when.h"
 #include "tools/client/metadata.h"
-#include "tools/client/when.h"
 
 /* ---- settings ------------------------------------------------------------------------------- */
 

@@ -4,9 +4,9 @@
 #include <stdlib.h>
 
 #include "protocol/base/mem.h"
+#include "tools/cli/text.h"
+#include "tools/cli/when.h"
 #include "tools/client/metadata.h"
-#include "tools/client/text.h"
-#include "tools/client/when.h"
 #include "tools/console/console.h"
 #include "tools/console/status.h"
 

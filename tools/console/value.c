@@ -4,7 +4,7 @@
 #include <inttypes.h>
 
 #include "protocol/text/base64.h"
-#include "tools/client/text.h"
+#include "tools/cli/text.h"
 
 enum { UTF8_MAX = 4 };
 

@@ -2,7 +2,7 @@
 #ifndef CONSOLE_VALUE_H
 #define CONSOLE_VALUE_H
 
-#include "tools/client/record.h"
+#include "tools/cli/record.h"
 
 enum { VALUE_SHOWN_MAX = 64 * 1024 };
 

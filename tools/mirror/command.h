@@ -2,7 +2,7 @@
 #ifndef MIRROR_COMMAND_H
 #define MIRROR_COMMAND_H
 
-#include "tools/command.h"
+#include "tools/cli/command.h"
 
 extern const struct command mirror_command;
 

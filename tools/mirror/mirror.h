@@ -15,7 +15,7 @@
 #define MIRROR_MIRROR_H
 
 #include "processors/loop/saved_task.h"
-#include "tools/client/interrupt.h"
+#include "tools/cli/interrupt.h"
 #include "tools/client/session.h"
 #include "tools/mirror/copy_map.h"
 

@@ -1,6 +1,6 @@
 /* side.c - the clients of the source or the target, and simple requests. See mirror.h. */
 #include "protocol/base/mem.h"
-#include "tools/control.h"
+#include "tools/cli/control.h"
 #include "tools/mirror/mirror.h"
 
 enum { POLL_MS = 100, NOTE_AFTER_MS = 3000 };

@@ -1,6 +1,6 @@
 /* test_client_record.c - printing records as JSON or by a format string, and reading them from
  * JSON. */
-#include "tools/client/record.h"
+#include "tools/cli/record.h"
 
 #include <errno.h>
 

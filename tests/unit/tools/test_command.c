@@ -1,5 +1,5 @@
 /* test_command.c - options and arguments of a command line. */
-#include "tools/command.h"
+#include "tools/cli/command.h"
 
 #include "protocol/base/mem.h"
 #include "tests/test.h"

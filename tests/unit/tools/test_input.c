@@ -1,5 +1,5 @@
 /* test_input.c - splitting the bytes of a pipe into records and lines. */
-#include "tools/client/input.h"
+#include "tools/cli/input.h"
 
 #include <errno.h>
 #include <unistd.h>

@@ -1,5 +1,5 @@
 /* test_line.c - splitting lines into keys and values. */
-#include "tools/client/line.h"
+#include "tools/cli/line.h"
 
 #include "tests/test.h"
 

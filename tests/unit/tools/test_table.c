@@ -1,5 +1,5 @@
 /* test_table.c - printing tables with aligned columns. */
-#include "tools/table.h"
+#include "tools/cli/table.h"
 
 #include "tests/test.h"
 

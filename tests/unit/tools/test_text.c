@@ -1,5 +1,5 @@
 /* test_text.c - base64, JSON strings and escapes. */
-#include "tools/client/text.h"
+#include "tools/cli/text.h"
 
 #include "protocol/base/mem.h"
 #include "protocol/base/random.h"

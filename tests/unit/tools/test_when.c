@@ -1,5 +1,5 @@
 /* test_when.c - parsing the positions of `consume --from`, and printing times. */
-#include "tools/client/when.h"
+#include "tools/cli/when.h"
 
 #include <stdlib.h>
 #include <time.h>

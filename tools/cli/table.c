@@ -4,7 +4,7 @@
  * The width of a text is the sum of the widths of its characters: 2 for CJK and emoji, 0 for
  * combining marks. A terminal that joins several emoji to one picture takes fewer columns for them.
  */
-#include "tools/table.h"
+#include "tools/cli/table.h"
 
 #include <stdarg.h>
 #include <stdbool.h>
@@ -14,7 +14,7 @@
 
 #include "protocol/base/mem.h"
 #include "protocol/text/terminal.h"
-#include "tools/character.h"
+#include "tools/cli/character.h"
 
 enum {
     COLUMN_GAP = 2,                /* spaces between two columns */

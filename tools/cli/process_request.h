@@ -1,10 +1,10 @@
 /* process_request.h - requests of the `process` commands to the running broker. */
-#ifndef TOOLS_PROCESS_REQUEST_H
-#define TOOLS_PROCESS_REQUEST_H
+#ifndef TOOLS_CLI_PROCESS_REQUEST_H
+#define TOOLS_CLI_PROCESS_REQUEST_H
 
 #include <jansson.h>
 
-#include "tools/command.h"
+#include "tools/cli/command.h"
 
 /* The settings of all commands that send requests, and their options. */
 struct process_settings {

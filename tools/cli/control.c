@@ -4,7 +4,7 @@
  * Each request has its own connection, and every wait has a time limit. The broker reports an error
  * as {"error": text} with a status of 4xx or 5xx; that text becomes the error message.
  */
-#include "tools/control.h"
+#include "tools/cli/control.h"
 
 #include <errno.h>
 #include <http_parser.h>
@@ -18,7 +18,7 @@
 
 #include "protocol/base/bytes.h"
 #include "protocol/base/mem.h"
-#include "tools/command.h"
+#include "tools/cli/command.h"
 
 enum { READ_SIZE = 16 * 1024 };
 

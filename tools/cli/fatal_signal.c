@@ -1,5 +1,5 @@
 /* fatal_signal.c - see fatal_signal.h. */
-#include "tools/fatal_signal.h"
+#include "tools/cli/fatal_signal.h"
 
 #include <signal.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /* character.c - see character.h. */
-#include "tools/character.h"
+#include "tools/cli/character.h"
 
 #include <stdint.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* character.h - the characters of a UTF-8 text on a terminal. */
-#ifndef TOOLS_CHARACTER_H
-#define TOOLS_CHARACTER_H
+#ifndef TOOLS_CLI_CHARACTER_H
+#define TOOLS_CLI_CHARACTER_H
 
 #include <locale.h>
 #include <stddef.h>

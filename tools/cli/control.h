@@ -1,6 +1,6 @@
 /* control.h - sends a request to the running broker over its control socket (HTTP/1.1, JSON). */
-#ifndef TOOLS_CONTROL_H
-#define TOOLS_CONTROL_H
+#ifndef TOOLS_CLI_CONTROL_H
+#define TOOLS_CLI_CONTROL_H
 
 #include <jansson.h>
 #include <stdbool.h>

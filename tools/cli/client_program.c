@@ -1,5 +1,5 @@
 /* Starts the program millrace-client, which alone uses librdkafka. See client_program.h. */
-#include "tools/client_program.h"
+#include "tools/cli/client_program.h"
 
 #include <errno.h>
 #include <stdbool.h>
@@ -9,7 +9,7 @@
 
 #include "protocol/base/mem.h"
 #include "protocol/text/terminal.h"
-#include "tools/command.h"
+#include "tools/cli/command.h"
 
 enum { LINK_SIZE = 4096 };
 

@@ -4,9 +4,9 @@
 #include <inttypes.h>
 
 #include "protocol/base/mem.h"
-#include "tools/client/record.h"
-#include "tools/client/text.h"
-#include "tools/client/when.h"
+#include "tools/cli/record.h"
+#include "tools/cli/text.h"
+#include "tools/cli/when.h"
 
 enum { PIECES_MAX = 256 };
 

@@ -1,10 +1,10 @@
 /* Sends the requests of the `process` commands. See process_request.h. */
-#include "tools/process_request.h"
+#include "tools/cli/process_request.h"
 
 #include <stdio.h>
 
 #include "protocol/base/mem.h"
-#include "tools/control.h"
+#include "tools/cli/control.h"
 
 #define FIELD(member) offsetof(struct process_settings, member)
 const struct option process_options[] = {

@@ -11,8 +11,8 @@
  * may also be an object {"n":"v"}. If a key or value is not a string but another JSON value, its
  * JSON text is sent unchanged.
  */
-#ifndef CLIENT_RECORD_H
-#define CLIENT_RECORD_H
+#ifndef TOOLS_CLI_RECORD_H
+#define TOOLS_CLI_RECORD_H
 
 #include <stdbool.h>
 #include <stdint.h>

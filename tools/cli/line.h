@@ -1,9 +1,9 @@
 /* line.h - splits a line of text into the key and the value of a record. */
-#ifndef CLIENT_LINE_H
-#define CLIENT_LINE_H
+#ifndef TOOLS_CLI_LINE_H
+#define TOOLS_CLI_LINE_H
 
 #include "protocol/base/bytes.h"
-#include "tools/client/record.h"
+#include "tools/cli/record.h"
 
 /* Append `text`, a separator given by the user, to `out`. Escapes are replaced as in text_unescape.
  * If an escape is invalid, the whole text is appended unchanged. */

@@ -1,6 +1,6 @@
 /* text.h - writes arbitrary bytes as text: JSON strings, escapes. */
-#ifndef CLIENT_TEXT_H
-#define CLIENT_TEXT_H
+#ifndef TOOLS_CLI_TEXT_H
+#define TOOLS_CLI_TEXT_H
 
 #include "protocol/base/bytes.h"
 

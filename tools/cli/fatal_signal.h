@@ -1,6 +1,6 @@
 /* fatal_signal.h - calls a function before a signal ends the process. */
-#ifndef TOOLS_FATAL_SIGNAL_H
-#define TOOLS_FATAL_SIGNAL_H
+#ifndef TOOLS_CLI_FATAL_SIGNAL_H
+#define TOOLS_CLI_FATAL_SIGNAL_H
 
 #include <stddef.h>
 #include <stdint.h>

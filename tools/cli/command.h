@@ -8,8 +8,8 @@
  *
  * The exit codes are part of the interface for scripts.
  */
-#ifndef TOOLS_COMMAND_H
-#define TOOLS_COMMAND_H
+#ifndef TOOLS_CLI_COMMAND_H
+#define TOOLS_CLI_COMMAND_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,7 +1,7 @@
 /* line.c - see line.h. */
-#include "tools/client/line.h"
+#include "tools/cli/line.h"
 
-#include "tools/client/text.h"
+#include "tools/cli/text.h"
 
 void line_separator(const char *text, struct out *out)
 {

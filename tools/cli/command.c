@@ -7,7 +7,7 @@
  * If the command line is wrong, the program prints one line with the mistake and one line with the
  * command for help. If a name is unknown, it suggests the most similar one. The exit code is 2.
  */
-#include "tools/command.h"
+#include "tools/cli/command.h"
 
 #include <ctype.h>
 #include <errno.h>

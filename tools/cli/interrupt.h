@@ -4,8 +4,8 @@
  * After interrupt_open these signals no longer end the process, so the command must check for them.
  * SIGPIPE is ignored; writing to a closed pipe returns EPIPE.
  */
-#ifndef CLIENT_INTERRUPT_H
-#define CLIENT_INTERRUPT_H
+#ifndef TOOLS_CLI_INTERRUPT_H
+#define TOOLS_CLI_INTERRUPT_H
 
 #include <stdbool.h>
 

@@ -1,5 +1,5 @@
 /* text.c - see text.h. */
-#include "tools/client/text.h"
+#include "tools/cli/text.h"
 
 #include <errno.h>
 

@@ -1,6 +1,6 @@
 /* when.c - parses and prints dates and times. Only the offset of the local time zone comes from
  * the C library. */
-#include "tools/client/when.h"
+#include "tools/cli/when.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -1,6 +1,6 @@
 /* table.h - prints tables with aligned columns. */
-#ifndef TOOLS_TABLE_H
-#define TOOLS_TABLE_H
+#ifndef TOOLS_CLI_TABLE_H
+#define TOOLS_CLI_TABLE_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,5 +1,5 @@
 /* print_json.c - see print_json.h. */
-#include "tools/print_json.h"
+#include "tools/cli/print_json.h"
 
 #include "protocol/text/terminal.h"
 

@@ -1,6 +1,6 @@
 /* when.h - parses the positions for `consume --from` and `--to`, and prints times. */
-#ifndef CLIENT_WHEN_H
-#define CLIENT_WHEN_H
+#ifndef TOOLS_CLI_WHEN_H
+#define TOOLS_CLI_WHEN_H
 
 #include <stdint.h>
 

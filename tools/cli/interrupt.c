@@ -1,5 +1,5 @@
 /* interrupt.c - receives the signals through a signalfd, without a handler. */
-#include "tools/client/interrupt.h"
+#include "tools/cli/interrupt.h"
 
 #include <poll.h>
 #include <pthread.h>

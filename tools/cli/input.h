@@ -4,8 +4,8 @@
  * Lines end with \n or \r\n; or with \r, if the text has no \n at all. A byte-order mark at the
  * start is dropped, and UTF-16 after such a mark is converted to UTF-8 (encoding.h).
  */
-#ifndef CLIENT_INPUT_H
-#define CLIENT_INPUT_H
+#ifndef TOOLS_CLI_INPUT_H
+#define TOOLS_CLI_INPUT_H
 
 #include <stdbool.h>
 

@@ -5,7 +5,7 @@
  * splits the line with json_text.h, so that values are copied as they are written; jansson decodes
  * only escaped strings and numbers. An error message names the wrong member.
  */
-#include "tools/client/record.h"
+#include "tools/cli/record.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -15,8 +15,8 @@
 #include "protocol/base/mem.h"
 #include "protocol/formats/json/json_text.h"
 #include "protocol/text/base64.h"
-#include "tools/client/text.h"
-#include "tools/client/when.h"
+#include "tools/cli/text.h"
+#include "tools/cli/when.h"
 
 /* ---- to JSON -------------------------------------------------------------------------------- */
 

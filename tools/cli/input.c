@@ -7,7 +7,7 @@
  * until the longest allowed record fits. A longer record is dropped piece by piece (`skipping`)
  * until its delimiter arrives.
  */
-#include "tools/client/input.h"
+#include "tools/cli/input.h"
 
 #include <errno.h>
 #include <unistd.h>
