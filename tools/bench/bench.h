@@ -15,7 +15,7 @@
 #include "tools/bench/latency.h"
 #include "tools/cli/command.h"
 #include "tools/cli/interrupt.h"
-#include "tools/client/client_file.h"
+#include "tools/kafka/client_file.h"
 #include "tools/link.h"
 
 #define NS_PER_S INT64_C(1000000000)

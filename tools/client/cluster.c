@@ -15,8 +15,8 @@
 #include "protocol/text/terminal.h"
 #include "tools/cli/control.h"
 #include "tools/cli/table.h"
-#include "tools/client/cluster_version.h"
-#include "tools/client/session.h"
+#include "tools/kafka/cluster_version.h"
+#include "tools/kafka/session.h"
 
 enum { VERSION_TIMEOUT_MS = 3000, CONTROL_TIMEOUT_S = 5, PROTOCOL_SIZE = 32 };
 

@@ -9,9 +9,9 @@
 #define CLIENT_CONSUME_H
 
 #include "tools/cli/interrupt.h"
-#include "tools/client/message.h"
-#include "tools/client/session.h"
-#include "tools/client/start.h"
+#include "tools/kafka/message.h"
+#include "tools/kafka/session.h"
+#include "tools/kafka/start.h"
 
 enum { CONSUME_WAIT_MS = 100, CONSUME_ERROR_SIZE = 512, CONSUME_TOPICS_MAX = 1000 };
 

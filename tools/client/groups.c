@@ -15,9 +15,9 @@
 #include "protocol/base/mem.h"
 #include "protocol/text/terminal.h"
 #include "tools/cli/table.h"
-#include "tools/client/group_info.h"
-#include "tools/client/metadata.h"
-#include "tools/client/session.h"
+#include "tools/kafka/group_info.h"
+#include "tools/kafka/metadata.h"
+#include "tools/kafka/session.h"
 
 /* ---- list ----------------------------------------------------------------------------------- */
 

@@ -4,7 +4,7 @@
 #include "protocol/base/mem.h"
 #include "protocol/text/terminal.h"
 #include "tools/client/groups.h"
-#include "tools/client/session.h"
+#include "tools/kafka/session.h"
 
 enum { ARGUMENTS_MAX = 10000, WHAT_SIZE = 512 };
 

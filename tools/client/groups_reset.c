@@ -9,9 +9,9 @@
 
 #include "protocol/text/terminal.h"
 #include "tools/cli/table.h"
-#include "tools/client/group_info.h"
 #include "tools/client/groups.h"
-#include "tools/client/targets.h"
+#include "tools/kafka/group_info.h"
+#include "tools/kafka/targets.h"
 
 enum { ARGUMENTS_MAX = 10000, WHAT_SIZE = 512 };
 

@@ -1,14 +1,17 @@
 # The program millrace-client; the console is in ../console.
-tools_client_main = files('cluster.c', 'cluster_version.c', 'consume.c', 'consume_group.c', 'consume_print.c',
-  'consume_topics.c', 'group_info.c', 'groups.c', 'groups_delete.c', 'groups_reset.c', 'main.c', 'message.c',
-  'metadata.c', 'produce.c', 'refusal.c',
-  'run.c', 'run_input.c', 'run_output.c', 'sender.c', 'session.c', 'sql.c', 'sql_broker.c',
-  'sql_kafka.c', 'sql_local.c', 'sql_print.c', 'sql_shell.c', 'start.c', 'targets.c', 'task_offsets.c',
-  'topic_configs.c', 'topics.c', 'topics_alter.c', 'topics_describe.c', 'topics_trim.c', 'workbook.c',
+tools_client_main = files('cluster.c', '../kafka/cluster_version.c', 'consume.c', 'consume_group.c', 'consume_print.c',
+  'consume_topics.c', '../kafka/group_info.c', 'groups.c', 'groups_delete.c', 'groups_reset.c', 'main.c',
+  '../kafka/message.c',
+  '../kafka/metadata.c', 'produce.c', '../kafka/refusal.c',
+  'run.c', 'run_input.c', 'run_output.c', '../kafka/sender.c', '../kafka/session.c', 'sql.c', 'sql_broker.c',
+  'sql_kafka.c', 'sql_local.c', 'sql_print.c', 'sql_shell.c', '../kafka/start.c', '../kafka/targets.c',
+  '../kafka/task_offsets.c',
+  '../kafka/topic_configs.c', 'topics.c', 'topics_alter.c', 'topics_describe.c', 'topics_trim.c', 'workbook.c',
   'zip_writer.c')
 
 # The configuration files of clients, with the parsers of the broker's own files.
-client_file_lib = static_library('client_file', 'client_file.c', 'client_properties.c', 'client_stores.c',
+client_file_lib = static_library('client_file', '../kafka/client_file.c', '../kafka/client_properties.c',
+  '../kafka/client_stores.c',
   '../../broker/config/jaas.c', '../../broker/config/properties.c', '../../broker/tls/keystore.c',
   '../../broker/tls/keystore_jks.c', '../../broker/tls/keystore_pem.c',
   '../../broker/tls/keystore_pkcs12.c',

@@ -30,8 +30,8 @@
 #include "tools/cli/line.h"
 #include "tools/cli/record.h"
 #include "tools/cli/text.h"
-#include "tools/client/refusal.h"
-#include "tools/client/sender.h"
+#include "tools/kafka/refusal.h"
+#include "tools/kafka/sender.h"
 
 enum {
     PROGRESS_EVERY_MS = 500,

@@ -7,7 +7,7 @@
 #define CLIENT_RUN_H
 
 #include "processors/driver/driver.h"
-#include "tools/client/session.h"
+#include "tools/kafka/session.h"
 
 extern const struct command run_command;
 

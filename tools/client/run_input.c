@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "protocol/base/mem.h"
-#include "tools/client/message.h"
 #include "tools/client/run.h"
-#include "tools/client/start.h"
+#include "tools/kafka/message.h"
+#include "tools/kafka/start.h"
 
 enum { BATCH_MAX = 1000, WAIT_MS = 100, ERROR_TEXT_SIZE = 512 };
 

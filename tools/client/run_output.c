@@ -4,8 +4,8 @@
 
 #include "protocol/base/mem.h"
 #include "tools/cli/interrupt.h"
-#include "tools/client/message.h"
 #include "tools/client/run.h"
+#include "tools/kafka/message.h"
 
 enum { WAIT_MS = 100 };
 

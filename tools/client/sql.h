@@ -13,8 +13,8 @@
 #include "processors/sql/language/token.h"
 #include "protocol/base/bytes.h"
 #include "tools/cli/interrupt.h"
-#include "tools/client/session.h"
 #include "tools/client/workbook.h"
+#include "tools/kafka/session.h"
 
 struct sql_settings {
     struct common common; /* of a Kafka client; `json` is the format */

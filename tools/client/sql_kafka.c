@@ -6,7 +6,7 @@
 #include "protocol/base/mem.h"
 #include "protocol/formats/json/json.h"
 #include "protocol/kafka/record.h"
-#include "tools/client/message.h"
+#include "tools/kafka/message.h"
 
 enum { BATCH_RECORDS = 5000, BATCH_BYTES = 4 << 20, WAIT_MS = 100 };
 

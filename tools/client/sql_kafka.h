@@ -5,7 +5,7 @@
 #include <pthread.h>
 
 #include "processors/sql/adhoc/source.h"
-#include "tools/client/session.h"
+#include "tools/kafka/session.h"
 
 struct sql_kafka {
     struct sql_source source;

@@ -15,8 +15,8 @@
 #include "protocol/base/mem.h"
 #include "protocol/text/terminal.h"
 #include "tools/cli/table.h"
-#include "tools/client/metadata.h"
-#include "tools/client/session.h"
+#include "tools/kafka/metadata.h"
+#include "tools/kafka/session.h"
 
 enum { ERROR_TEXT_SIZE = 512, ARGUMENTS_MAX = 10000 };
 

@@ -11,8 +11,8 @@
 
 #include "protocol/base/mem.h"
 #include "protocol/text/terminal.h"
-#include "tools/client/topic_configs.h"
 #include "tools/client/topics.h"
+#include "tools/kafka/topic_configs.h"
 
 enum { ERROR_TEXT_SIZE = 512, PARTITIONS_MAX = 1000000, RETRY_MS = 50 };
 

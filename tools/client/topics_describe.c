@@ -7,9 +7,9 @@
 #include "protocol/base/mem.h"
 #include "protocol/text/terminal.h"
 #include "tools/cli/table.h"
-#include "tools/client/metadata.h"
-#include "tools/client/topic_configs.h"
 #include "tools/client/topics.h"
+#include "tools/kafka/metadata.h"
+#include "tools/kafka/topic_configs.h"
 
 enum { ARGUMENTS_MAX = 10000 };
 

@@ -4,8 +4,8 @@
 
 #include "protocol/text/terminal.h"
 #include "tools/cli/table.h"
-#include "tools/client/targets.h"
 #include "tools/client/topics.h"
+#include "tools/kafka/targets.h"
 
 enum { ARGUMENTS_MAX = 10000, WHAT_SIZE = 512 };
 

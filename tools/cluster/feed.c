@@ -5,8 +5,8 @@
 
 #include "processors/loop/saved_task.h"
 #include "protocol/base/mem.h"
-#include "tools/client/message.h"
 #include "tools/cluster/job.h"
+#include "tools/kafka/message.h"
 
 enum { MESSAGES_AT_ONCE = 128, BUFFERS_KEPT = 4 << 20 };
 

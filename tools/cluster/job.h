@@ -11,7 +11,7 @@
 #include "processors/loaders/plugin.h"
 #include "processors/task/task.h"
 #include "storage/platform/platform.h"
-#include "tools/client/session.h"
+#include "tools/kafka/session.h"
 
 enum { JOB_ERROR_SIZE = 1024, JOB_TASKS_MAX = 1024 };
 

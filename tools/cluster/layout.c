@@ -11,8 +11,8 @@
 
 #include "processors/plugin/targets.h"
 #include "protocol/base/mem.h"
-#include "tools/client/topic_configs.h"
 #include "tools/cluster/job.h"
+#include "tools/kafka/topic_configs.h"
 
 enum {
     CLUSTER_DEFAULT = -1, /* partitions and replicas */

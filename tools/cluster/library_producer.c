@@ -9,8 +9,8 @@
 #include <stdio.h>
 
 #include "protocol/base/mem.h"
-#include "tools/client/message.h"
 #include "tools/cluster/worker.h"
+#include "tools/kafka/message.h"
 
 enum { NUMBER_SIZE = 24, ERROR_TEXT_SIZE = 512 };
 

@@ -3,8 +3,8 @@
 #include <sys/random.h>
 
 #include "protocol/base/mem.h"
-#include "tools/client/task_offsets.h"
 #include "tools/cluster/worker.h"
+#include "tools/kafka/task_offsets.h"
 
 enum { SEARCH_OFFSETS = 16, SEARCH_GROWTH = 16 };
 

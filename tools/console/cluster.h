@@ -11,8 +11,8 @@
 
 #include <pthread.h>
 
-#include "tools/client/session.h"
 #include "tools/console/http.h"
+#include "tools/kafka/session.h"
 
 enum { CLUSTER_TIMEOUT_MS = 10 * 1000, CLUSTER_ERROR_SIZE = 512 };
 

@@ -7,7 +7,6 @@
 #ifndef CONSOLE_CONSOLE_H
 #define CONSOLE_CONSOLE_H
 
-#include "tools/client/session.h"
 #include "tools/console/cluster.h"
 #include "tools/console/groups.h"
 #include "tools/console/guard.h"
@@ -16,6 +15,7 @@
 #include "tools/console/reader.h"
 #include "tools/console/sampler.h"
 #include "tools/console/topics.h"
+#include "tools/kafka/session.h"
 
 struct console {
     struct cluster cluster;

@@ -11,9 +11,9 @@
 #include <inttypes.h>
 
 #include "protocol/base/mem.h"
-#include "tools/client/message.h"
 #include "tools/console/records.h"
 #include "tools/console/value.h"
+#include "tools/kafka/message.h"
 
 enum {
     TICK_MS = 100,

@@ -16,7 +16,7 @@
 
 #include "protocol/base/mem.h"
 #include "tools/cli/text.h"
-#include "tools/client/session.h"
+#include "tools/kafka/session.h"
 
 enum {
     ERROR_SIZE = 2048,

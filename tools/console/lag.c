@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "protocol/base/mem.h"
-#include "tools/client/metadata.h"
+#include "tools/kafka/metadata.h"
 
 /* Partitions in one request: librdkafka needs time that grows with the square of their number. */
 enum { REQUEST_MAX = 300 };

@@ -10,9 +10,9 @@
 #include <stdio.h>
 
 #include "protocol/base/mem.h"
-#include "tools/client/refusal.h"
 #include "tools/console/console.h"
 #include "tools/console/post_body.h"
+#include "tools/kafka/refusal.h"
 
 enum { POLL_MS = 50, NUMBER_SIZE = 32 };
 

@@ -5,10 +5,10 @@
 #include <stdlib.h>
 
 #include "protocol/base/mem.h"
-#include "tools/client/message.h"
 #include "tools/console/position.h"
 #include "tools/console/search.h"
 #include "tools/console/value.h"
+#include "tools/kafka/message.h"
 
 enum { LIMIT_DEFAULT = 100, LIMIT_MAX = 1000 };
 

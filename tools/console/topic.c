@@ -5,7 +5,7 @@
 
 #include "protocol/base/mem.h"
 #include "tools/cli/when.h"
-#include "tools/client/metadata.h"
+#include "tools/kafka/metadata.h"
 
 /* ---- settings ------------------------------------------------------------------------------- */
 

@@ -6,9 +6,9 @@
 #include "protocol/base/mem.h"
 #include "tools/cli/text.h"
 #include "tools/cli/when.h"
-#include "tools/client/metadata.h"
 #include "tools/console/console.h"
 #include "tools/console/status.h"
+#include "tools/kafka/metadata.h"
 
 enum { LIST_VALID_MS = 2000 };
 

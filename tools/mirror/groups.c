@@ -1,7 +1,7 @@
 /* groups.c - translates the committed offsets of consumer groups. See mirror.h. */
 #include "protocol/base/mem.h"
-#include "tools/client/group_info.h"
-#include "tools/client/task_offsets.h"
+#include "tools/kafka/group_info.h"
+#include "tools/kafka/task_offsets.h"
 #include "tools/mirror/mirror.h"
 
 bool groups_has_members(rd_kafka_consumer_group_state_t state)

@@ -7,8 +7,8 @@
 #include "protocol/base/mem.h"
 #include "protocol/text/base64.h"
 #include "tools/cli/control.h"
-#include "tools/client/group_info.h"
-#include "tools/client/task_offsets.h"
+#include "tools/kafka/group_info.h"
+#include "tools/kafka/task_offsets.h"
 #include "tools/mirror/mirror.h"
 
 enum { TAIL_OFFSETS = 16 }; /* the first search for a saved task reads so many offsets */

@@ -16,7 +16,7 @@
 
 #include "processors/loop/saved_task.h"
 #include "tools/cli/interrupt.h"
-#include "tools/client/session.h"
+#include "tools/kafka/session.h"
 #include "tools/mirror/copy_map.h"
 
 #define MIRROR_PROGRESS_TOPIC "millrace.mirror"

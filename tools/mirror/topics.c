@@ -2,7 +2,7 @@
 #include <stdlib.h>
 
 #include "protocol/base/mem.h"
-#include "tools/client/topic_configs.h"
+#include "tools/kafka/topic_configs.h"
 #include "tools/mirror/mirror.h"
 
 enum {

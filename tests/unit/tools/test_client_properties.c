@@ -1,5 +1,5 @@
 /* test_client_properties.c - translating the configuration of Java clients for librdkafka. */
-#include "tools/client/client_properties.h"
+#include "tools/kafka/client_properties.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 /* See task_offsets.h. */
-#include "tools/client/task_offsets.h"
+#include "tools/kafka/task_offsets.h"
 
 #include "protocol/base/bytes.h"
 

@@ -1,6 +1,6 @@
 /* metadata.h - orders the topics and partitions of librdkafka. */
-#ifndef CLIENT_METADATA_H
-#define CLIENT_METADATA_H
+#ifndef TOOLS_KAFKA_METADATA_H
+#define TOOLS_KAFKA_METADATA_H
 
 #include <jansson.h>
 #include <librdkafka/rdkafka.h>

@@ -3,11 +3,11 @@
  * --command-config, or ~/.config/millrace/NAME.properties for --profile or MILLRACE_PROFILE. This
  * variable can also be a path.
  */
-#ifndef CLIENT_CLIENT_FILE_H
-#define CLIENT_CLIENT_FILE_H
+#ifndef TOOLS_KAFKA_CLIENT_FILE_H
+#define TOOLS_KAFKA_CLIENT_FILE_H
 
 #include "tools/cli/command.h"
-#include "tools/client/client_properties.h"
+#include "tools/kafka/client_properties.h"
 
 struct client_file {
     char *path; /* NULL: there is no file */

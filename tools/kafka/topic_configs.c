@@ -1,5 +1,5 @@
 /* topic_configs.c - see topic_configs.h. */
-#include "tools/client/topic_configs.h"
+#include "tools/kafka/topic_configs.h"
 
 static void add_config(json_t *to, const rd_kafka_ConfigEntry_t *entry)
 {

@@ -9,7 +9,7 @@
  * wait here, and the last log line becomes part of the error message: "cannot reach 127.0.0.1:9092
  * within 10 s: Connect to ipv4#127.0.0.1:9092 failed: Connection refused".
  */
-#include "tools/client/session.h"
+#include "tools/kafka/session.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,7 +20,7 @@
 
 #include "protocol/base/mem.h"
 #include "protocol/text/terminal.h"
-#include "tools/client/refusal.h"
+#include "tools/kafka/refusal.h"
 
 enum {
     /* after this time without an answer, print that the command waits */

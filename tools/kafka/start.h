@@ -1,11 +1,11 @@
 /* start.h - finds where to start reading each partition of a topic, and where to
  * stop. */
-#ifndef CLIENT_START_H
-#define CLIENT_START_H
+#ifndef TOOLS_KAFKA_START_H
+#define TOOLS_KAFKA_START_H
 
 #include "tools/cli/interrupt.h"
 #include "tools/cli/when.h"
-#include "tools/client/session.h"
+#include "tools/kafka/session.h"
 
 struct partition {
     int32_t id;

@@ -1,8 +1,8 @@
 /* topic_configs.h - reads and writes the settings of a topic. */
-#ifndef CLIENT_TOPIC_CONFIGS_H
-#define CLIENT_TOPIC_CONFIGS_H
+#ifndef TOOLS_KAFKA_TOPIC_CONFIGS_H
+#define TOOLS_KAFKA_TOPIC_CONFIGS_H
 
-#include "tools/client/session.h"
+#include "tools/kafka/session.h"
 
 /* Add the settings that were made for this topic to the JSON object `own`, and all settings that
  * apply to it to `all`, which may be NULL. A value that the cluster hides is null. Returns

@@ -5,7 +5,7 @@
  * is nearest to it: an administrator raises it after an upgrade. librdkafka does not pass it on, so
  * this file sends the request itself.
  */
-#include "tools/client/cluster_version.h"
+#include "tools/kafka/cluster_version.h"
 
 #include <netdb.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /* message.h - converts between the messages of librdkafka and records. */
-#ifndef CLIENT_MESSAGE_H
-#define CLIENT_MESSAGE_H
+#ifndef TOOLS_KAFKA_MESSAGE_H
+#define TOOLS_KAFKA_MESSAGE_H
 
 #include <librdkafka/rdkafka.h>
 

@@ -5,10 +5,10 @@
  * The format of a file is found from its content, because ssl.keystore.type is often missing or
  * wrong: Java opens PKCS #12 files as JKS, too.
  */
-#ifndef CLIENT_CLIENT_STORES_H
-#define CLIENT_CLIENT_STORES_H
+#ifndef TOOLS_KAFKA_CLIENT_STORES_H
+#define TOOLS_KAFKA_CLIENT_STORES_H
 
-#include "tools/client/client_properties.h"
+#include "tools/kafka/client_properties.h"
 
 /* Add to `to` the properties for `keys`, the keys ssl.truststore.*, ssl.keystore.* and
  * ssl.key.password of the file. Returns 0, or -EINVAL with a message in `error`. */

@@ -1,8 +1,8 @@
 /* group_info.h - asks a cluster for the members and the committed offsets of a consumer group. */
-#ifndef CLIENT_GROUP_INFO_H
-#define CLIENT_GROUP_INFO_H
+#ifndef TOOLS_KAFKA_GROUP_INFO_H
+#define TOOLS_KAFKA_GROUP_INFO_H
 
-#include "tools/client/session.h"
+#include "tools/kafka/session.h"
 
 struct group_info {
     struct session *session;

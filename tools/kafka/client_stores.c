@@ -1,5 +1,5 @@
 /* See client_stores.h. */
-#include "tools/client/client_stores.h"
+#include "tools/kafka/client_stores.h"
 
 #include <errno.h>
 #include <fcntl.h>

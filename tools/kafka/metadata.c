@@ -1,5 +1,5 @@
 /* metadata.c - see metadata.h. */
-#include "tools/client/metadata.h"
+#include "tools/kafka/metadata.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -4,11 +4,11 @@
  * `groups reset` and `topics trim` get partitions as "TOPIC" or "TOPIC:PARTITION", and a position
  * such as "earliest", 1000 or "-90s".
  */
-#ifndef CLIENT_TARGETS_H
-#define CLIENT_TARGETS_H
+#ifndef TOOLS_KAFKA_TARGETS_H
+#define TOOLS_KAFKA_TARGETS_H
 
 #include "tools/cli/when.h"
-#include "tools/client/session.h"
+#include "tools/kafka/session.h"
 
 struct target {
     const char *topic; /* part of `names` */

@@ -4,15 +4,15 @@
  * librdkafka's log lines are printed only with --verbose or -X debug=...; connection errors are
  * kept for the error message if no broker can be reached.
  */
-#ifndef CLIENT_SESSION_H
-#define CLIENT_SESSION_H
+#ifndef TOOLS_KAFKA_SESSION_H
+#define TOOLS_KAFKA_SESSION_H
 
 #include <jansson.h>
 #include <librdkafka/rdkafka.h>
 
 #include "tools/cli/command.h"
 #include "tools/cli/print_json.h"
-#include "tools/client/client_file.h"
+#include "tools/kafka/client_file.h"
 
 /* The options of all client commands; the first member of their settings. */
 struct common {

@@ -1,6 +1,6 @@
 /* cluster_version.h - finds out which version of Kafka's protocol a cluster has. */
-#ifndef CLIENT_CLUSTER_VERSION_H
-#define CLIENT_CLUSTER_VERSION_H
+#ifndef TOOLS_KAFKA_CLUSTER_VERSION_H
+#define TOOLS_KAFKA_CLUSTER_VERSION_H
 
 #include <stddef.h>
 #include <stdint.h>

@@ -1,5 +1,5 @@
 /* sender.c - see sender.h. */
-#include "tools/client/sender.h"
+#include "tools/kafka/sender.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -6,8 +6,8 @@
  * Keys that librdkafka would understand differently, and those that options of the commands
  * replace, are listed in `ignored`.
  */
-#ifndef CLIENT_CLIENT_PROPERTIES_H
-#define CLIENT_CLIENT_PROPERTIES_H
+#ifndef TOOLS_KAFKA_CLIENT_PROPERTIES_H
+#define TOOLS_KAFKA_CLIENT_PROPERTIES_H
 
 #include "protocol/base/bytes.h"
 

@@ -1,5 +1,5 @@
 /* See client_properties.h. */
-#include "tools/client/client_properties.h"
+#include "tools/kafka/client_properties.h"
 
 #include <errno.h>
 #include <stdarg.h>
@@ -8,7 +8,7 @@
 #include "broker/config/jaas.h"
 #include "broker/config/properties.h"
 #include "protocol/base/mem.h"
-#include "tools/client/client_stores.h"
+#include "tools/kafka/client_stores.h"
 
 struct reading {
     struct client_properties *to;

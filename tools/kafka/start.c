@@ -6,7 +6,7 @@
  * records. If there are fewer than N, the search continues with the preceding range, which is more
  * than twice as large, and so on. All partitions are searched at once, and each range is read once.
  */
-#include "tools/client/start.h"
+#include "tools/kafka/start.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* refusal.c - see refusal.h. */
-#include "tools/client/refusal.h"
+#include "tools/kafka/refusal.h"
 
 #include <string.h>
 

@@ -5,8 +5,8 @@
  * Their metadata marks them. An offset without this mark was set by a tool, and takes the place of
  * the saved position.
  */
-#ifndef CLIENT_TASK_OFFSETS_H
-#define CLIENT_TASK_OFFSETS_H
+#ifndef TOOLS_KAFKA_TASK_OFFSETS_H
+#define TOOLS_KAFKA_TASK_OFFSETS_H
 
 #include <librdkafka/rdkafka.h>
 #include <stdbool.h>

@@ -3,7 +3,7 @@
  * to each broker. It then needs time that grows with the square of the number of partitions, so a
  * call has at most AT_ONCE_MAX of them.
  */
-#include "tools/client/targets.h"
+#include "tools/kafka/targets.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -12,7 +12,7 @@
 #include <string.h>
 
 #include "protocol/base/mem.h"
-#include "tools/client/metadata.h"
+#include "tools/kafka/metadata.h"
 
 enum { WHAT_SIZE = 512, AT_ONCE_MAX = 1000 };
 

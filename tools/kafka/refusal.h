@@ -4,8 +4,8 @@
  * After an error that may pass, such as a full disk, librdkafka sends the records again until their
  * time is over, and then reports only a timeout. The error itself appears only in its debug log.
  */
-#ifndef CLIENT_REFUSAL_H
-#define CLIENT_REFUSAL_H
+#ifndef TOOLS_KAFKA_REFUSAL_H
+#define TOOLS_KAFKA_REFUSAL_H
 
 #include <librdkafka/rdkafka.h>
 #include <stdbool.h>

@@ -1,5 +1,5 @@
 /* See client_file.h. */
-#include "tools/client/client_file.h"
+#include "tools/kafka/client_file.h"
 
 #include <errno.h>
 #include <fcntl.h>

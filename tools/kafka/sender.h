@@ -4,11 +4,11 @@
  * Invariant: delivered + failed <= sent. The remaining records are still being sent; after
  * sender_give_up, it is unknown whether they arrived.
  */
-#ifndef CLIENT_SENDER_H
-#define CLIENT_SENDER_H
+#ifndef TOOLS_KAFKA_SENDER_H
+#define TOOLS_KAFKA_SENDER_H
 
 #include "tools/cli/record.h"
-#include "tools/client/session.h"
+#include "tools/kafka/session.h"
 
 enum { SENDER_REASONS_MAX = 5 }; /* number of error codes that are counted separately */
 

@@ -1,5 +1,5 @@
 /* group_info.c - see group_info.h. */
-#include "tools/client/group_info.h"
+#include "tools/kafka/group_info.h"
 
 #include <string.h>
 

@@ -1,5 +1,5 @@
 /* message.c - see message.h. */
-#include "tools/client/message.h"
+#include "tools/kafka/message.h"
 
 #include "protocol/base/mem.h"
 
