@@ -26,7 +26,7 @@ embedded = custom_target('embedded.c', output: 'embedded.c', depend_files: templ
 
 tools_lib = static_library('tools', 'cli/interrupt.c', 'cli/when.c', 'cli/character.c', 'cli/command.c',
   'cli/control.c',
-  'cli/client_program.c', 'link.c', 'link_request.c', 'cli/print_json.c', 'process.c', 'process_load.c',
+  'cli/client_program.c', 'link/link.c', 'link/link_request.c', 'cli/print_json.c', 'process.c', 'process_load.c',
   'cli/process_request.c',
   'process_rewind.c', 'process_run.c', 'process_show.c', 'cli/table.c', 'template.c', 'top_figures.c', 'top_screen.c',
   embedded,

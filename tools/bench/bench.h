@@ -16,7 +16,7 @@
 #include "tools/cli/command.h"
 #include "tools/cli/interrupt.h"
 #include "tools/kafka/client_file.h"
-#include "tools/link.h"
+#include "tools/link/link.h"
 
 #define NS_PER_S INT64_C(1000000000)
 

@@ -10,7 +10,7 @@
 #include "tools/bench/bench.h"
 #include "tools/bench/sasl.h"
 #include "tools/bench/tls.h"
-#include "tools/link_request.h"
+#include "tools/link/link_request.h"
 
 int64_t bench_clock(clockid_t clock)
 {

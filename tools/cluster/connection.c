@@ -9,7 +9,7 @@
 #include "protocol/base/mem.h"
 #include "protocol/base/numbers.h"
 #include "tools/cluster/job.h"
-#include "tools/link_request.h"
+#include "tools/link/link_request.h"
 
 enum { PORT_SIZE = 16 };
 

@@ -11,7 +11,7 @@
 
 #include "protocol/base/list.h"
 #include "protocol/kafka/messages.h"
-#include "tools/link.h"
+#include "tools/link/link.h"
 
 enum { CONNECTION_TEXT_SIZE = 256 };
 

@@ -1,5 +1,5 @@
 /* See link_request.h. */
-#include "tools/link_request.h"
+#include "tools/link/link_request.h"
 
 #include <errno.h>
 

@@ -1,5 +1,5 @@
 /* See link.h. */
-#include "tools/link.h"
+#include "tools/link/link.h"
 
 #include <errno.h>
 #include <netinet/in.h>

@@ -3,8 +3,8 @@
  *
  * The functions never wait; the owner watches `fd`. They return 0 or -errno.
  */
-#ifndef TOOLS_LINK_H
-#define TOOLS_LINK_H
+#ifndef TOOLS_LINK_LINK_H
+#define TOOLS_LINK_LINK_H
 
 #include <netdb.h>
 #include <sys/uio.h>

@@ -3,8 +3,8 @@
  *
  * Each API is used in one version, which Apache Kafka has since 2.4.
  */
-#ifndef TOOLS_LINK_REQUEST_H
-#define TOOLS_LINK_REQUEST_H
+#ifndef TOOLS_LINK_LINK_REQUEST_H
+#define TOOLS_LINK_LINK_REQUEST_H
 
 #include "protocol/kafka/header.h"
 
