@@ -41,7 +41,7 @@ tools_text_lib = static_library('tools_text',
   'cli/input.c', 'cli/line.c', 'cli/record.c',
   'cli/record_format.c',
   'cli/text.c', 'console/guard.c', 'console/history.c', 'console/position.c', 'console/post_body.c',
-  'console/url.c', 'console/value.c', 'mirror/copy_map.c', 'bench/latency.c',
+  'http/url.c', 'console/value.c', 'mirror/copy_map.c', 'bench/latency.c',
   dependencies: [protocol_dep, jansson_dep])
 tools_text_dep = declare_dependency(link_with: tools_text_lib, dependencies: [tools_dep])
 

@@ -8,8 +8,8 @@
 
 #include "protocol/base/mem.h"
 #include "protocol/base/thread.h"
-#include "tools/console/http.h"
-#include "tools/console/listen.h"
+#include "tools/http/http.h"
+#include "tools/http/listen.h"
 
 enum { CLIENT_MS = 1000 }; /* one client is served at a time, so it must not be silent for long */
 

@@ -11,7 +11,7 @@
 
 #include <pthread.h>
 
-#include "tools/console/http.h"
+#include "tools/http/http.h"
 #include "tools/kafka/session.h"
 
 enum { CLUSTER_TIMEOUT_MS = 10 * 1000, CLUSTER_ERROR_SIZE = 512 };

@@ -5,7 +5,7 @@
  * then, so the process ends without waiting for them.
  */
 #include "tools/console/console.h"
-#include "tools/console/listen.h"
+#include "tools/http/listen.h"
 
 #include <errno.h>
 #include <netinet/tcp.h>

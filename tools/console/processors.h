@@ -3,7 +3,7 @@
 #define CONSOLE_PROCESSORS_H
 
 #include "tools/console/history.h"
-#include "tools/console/http.h"
+#include "tools/http/http.h"
 
 struct console;
 

@@ -7,8 +7,8 @@
 #include "tests/test.h"
 #include "tools/console/guard.h"
 #include "tools/console/position.h"
-#include "tools/console/url.h"
 #include "tools/console/value.h"
+#include "tools/http/url.h"
 
 static void expect(struct out *out, const char *text)
 {

@@ -1,6 +1,6 @@
 /* listen.h - opens the listening socket that an option names. */
-#ifndef CONSOLE_LISTEN_H
-#define CONSOLE_LISTEN_H
+#ifndef TOOLS_HTTP_LISTEN_H
+#define TOOLS_HTTP_LISTEN_H
 
 #include <sys/socket.h>
 

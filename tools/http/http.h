@@ -4,13 +4,13 @@
  * Sizes and waits have limits. http_next itself responds to a request that is malformed or beyond a
  * limit, and ends the connection.
  */
-#ifndef CONSOLE_HTTP_H
-#define CONSOLE_HTTP_H
+#ifndef TOOLS_HTTP_HTTP_H
+#define TOOLS_HTTP_HTTP_H
 
 #include <http_parser.h>
 #include <stdbool.h>
 
-#include "tools/console/url.h"
+#include "tools/http/url.h"
 
 enum {
     HTTP_HEAD_MAX = 64 * 1024,       /* URL and headers, in bytes */

@@ -4,7 +4,7 @@
  * The socket is non-blocking, and each wait uses poll with the time that is left. So a client that
  * sends or reads slowly cannot keep a thread for longer than the limits allow.
  */
-#include "tools/console/http.h"
+#include "tools/http/http.h"
 
 #include <errno.h>
 #include <poll.h>

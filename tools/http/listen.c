@@ -1,5 +1,5 @@
 /* listen.c - see listen.h. */
-#include "tools/console/listen.h"
+#include "tools/http/listen.h"
 
 #include <errno.h>
 #include <netdb.h>
@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "tools/console/url.h"
+#include "tools/http/url.h"
 
 enum { PORT_SIZE = 8, BACKLOG = 64 };
 

@@ -1,5 +1,5 @@
 /* url.c - see url.h. */
-#include "tools/console/url.h"
+#include "tools/http/url.h"
 
 #include <errno.h>
 #include <stdlib.h>

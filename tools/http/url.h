@@ -1,6 +1,6 @@
 /* url.h - the parts of a request's URL: the path and the parameters of the query, decoded. */
-#ifndef CONSOLE_URL_H
-#define CONSOLE_URL_H
+#ifndef TOOLS_HTTP_URL_H
+#define TOOLS_HTTP_URL_H
 
 #include <stdbool.h>
 
