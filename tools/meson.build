@@ -40,8 +40,8 @@ tools_millrace_main = files('acls.c', 'cli/fatal_signal.c', 'millrace.c', 'proce
 tools_text_lib = static_library('tools_text',
   'cli/input.c', 'cli/line.c', 'cli/record.c',
   'cli/record_format.c',
-  'cli/text.c', 'console/guard.c', 'console/history.c', 'console/position.c', 'console/post_body.c',
-  'http/url.c', 'console/value.c', 'mirror/copy_map.c', 'bench/latency.c',
+  'cli/text.c', 'console/guard.c', 'console/history.c', 'console/routes/position.c', 'console/routes/post_body.c',
+  'http/url.c', 'console/routes/value.c', 'mirror/copy_map.c', 'bench/latency.c',
   dependencies: [protocol_dep, jansson_dep])
 tools_text_dep = declare_dependency(link_with: tools_text_lib, dependencies: [tools_dep])
 

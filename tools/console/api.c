@@ -4,13 +4,13 @@
 #include <string.h>
 #include <strings.h>
 
-#include "tools/console/follow.h"
-#include "tools/console/group.h"
 #include "tools/console/page_files.h"
-#include "tools/console/records.h"
-#include "tools/console/sql.h"
-#include "tools/console/status.h"
-#include "tools/console/topic.h"
+#include "tools/console/routes/follow.h"
+#include "tools/console/routes/group.h"
+#include "tools/console/routes/records.h"
+#include "tools/console/routes/sql.h"
+#include "tools/console/routes/status.h"
+#include "tools/console/routes/topic.h"
 
 struct route {
     const char *method;

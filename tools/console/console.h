@@ -8,13 +8,13 @@
 #define CONSOLE_CONSOLE_H
 
 #include "tools/console/cluster.h"
-#include "tools/console/groups.h"
 #include "tools/console/guard.h"
-#include "tools/console/post.h"
-#include "tools/console/processors.h"
 #include "tools/console/reader.h"
+#include "tools/console/routes/groups.h"
+#include "tools/console/routes/post.h"
+#include "tools/console/routes/processors.h"
+#include "tools/console/routes/topics.h"
 #include "tools/console/sampler.h"
-#include "tools/console/topics.h"
 #include "tools/kafka/session.h"
 
 struct console {

@@ -6,8 +6,8 @@
 #include "protocol/base/mem.h"
 #include "tests/test.h"
 #include "tools/console/guard.h"
-#include "tools/console/position.h"
-#include "tools/console/value.h"
+#include "tools/console/routes/position.h"
+#include "tools/console/routes/value.h"
 #include "tools/http/url.h"
 
 static void expect(struct out *out, const char *text)

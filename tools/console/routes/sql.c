@@ -4,14 +4,14 @@
  * The console parses each statement itself: a console that does not write passes only statements
  * that read, and the page needs the keys of the rows that change.
  */
-#include "tools/console/sql.h"
+#include "tools/console/routes/sql.h"
 
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/words.h"
 #include "protocol/base/mem.h"
 #include "tools/cli/control.h"
 #include "tools/cli/text.h"
-#include "tools/console/status.h"
+#include "tools/console/routes/status.h"
 
 /* ---- statements ----------------------------------------------------------------------------- */
 

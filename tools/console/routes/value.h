@@ -1,6 +1,6 @@
 /* value.h - keys, values and whole records as the JSON that the console's page reads. */
-#ifndef CONSOLE_VALUE_H
-#define CONSOLE_VALUE_H
+#ifndef TOOLS_CONSOLE_ROUTES_VALUE_H
+#define TOOLS_CONSOLE_ROUTES_VALUE_H
 
 #include "tools/cli/record.h"
 

@@ -1,12 +1,12 @@
 /* processors.c - see processors.h. */
-#include "tools/console/processors.h"
+#include "tools/console/routes/processors.h"
 
 #include <stdlib.h>
 
 #include "protocol/base/mem.h"
 #include "tools/cli/when.h"
 #include "tools/console/console.h"
-#include "tools/console/status.h"
+#include "tools/console/routes/status.h"
 
 void processors_open(struct processors *processors)
 {

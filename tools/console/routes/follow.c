@@ -6,13 +6,13 @@
  * connection has taken the last. Records beyond that are skipped, and the page gets their number.
  * So neither a fast topic nor a slow page needs more memory.
  */
-#include "tools/console/follow.h"
+#include "tools/console/routes/follow.h"
 
 #include <inttypes.h>
 
 #include "protocol/base/mem.h"
-#include "tools/console/records.h"
-#include "tools/console/value.h"
+#include "tools/console/routes/records.h"
+#include "tools/console/routes/value.h"
 #include "tools/kafka/message.h"
 
 enum {

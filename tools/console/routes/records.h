@@ -1,6 +1,6 @@
 /* records.h - searches the records of a topic for the console's page. */
-#ifndef CONSOLE_RECORDS_H
-#define CONSOLE_RECORDS_H
+#ifndef TOOLS_CONSOLE_ROUTES_RECORDS_H
+#define TOOLS_CONSOLE_ROUTES_RECORDS_H
 
 #include "tools/console/console.h"
 

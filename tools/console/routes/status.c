@@ -8,7 +8,7 @@
  * one under access rules, must not show more than that user may see, unless --socket asks for it.
  * MILLRACE_SOCKET does not: it is set for other commands, and always in the container image.
  */
-#include "tools/console/status.h"
+#include "tools/console/routes/status.h"
 
 #include <string.h>
 

@@ -1,5 +1,5 @@
 /* topic.c - see topic.h. */
-#include "tools/console/topic.h"
+#include "tools/console/routes/topic.h"
 
 #include <stdlib.h>
 

@@ -5,8 +5,8 @@
  * for each partition, as in "a0.17_1.42". With "a" (after), the search reads forwards from these
  * offsets. With "b" (before), it reads backwards from the record before each offset.
  */
-#ifndef CONSOLE_POSITION_H
-#define CONSOLE_POSITION_H
+#ifndef TOOLS_CONSOLE_ROUTES_POSITION_H
+#define TOOLS_CONSOLE_ROUTES_POSITION_H
 
 #include "protocol/base/bytes.h"
 

@@ -5,8 +5,8 @@
  * SELECT ... EMIT CHANGES also has "keys": the positions of the columns that identify a row. A row
  * then replaces the earlier one with the same values in these columns.
  */
-#ifndef CONSOLE_SQL_H
-#define CONSOLE_SQL_H
+#ifndef TOOLS_CONSOLE_ROUTES_SQL_H
+#define TOOLS_CONSOLE_ROUTES_SQL_H
 
 #include "tools/console/console.h"
 

@@ -1,6 +1,6 @@
 /* post_body.h - a record to produce, as the page sends it in JSON. */
-#ifndef CONSOLE_POST_BODY_H
-#define CONSOLE_POST_BODY_H
+#ifndef TOOLS_CONSOLE_ROUTES_POST_BODY_H
+#define TOOLS_CONSOLE_ROUTES_POST_BODY_H
 
 #include <jansson.h>
 

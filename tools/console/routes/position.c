@@ -1,5 +1,5 @@
 /* position.c - see position.h. */
-#include "tools/console/position.h"
+#include "tools/console/routes/position.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -1,5 +1,5 @@
 /* group.c - see group.h. */
-#include "tools/console/group.h"
+#include "tools/console/routes/group.h"
 
 #include "tools/cli/when.h"
 #include "tools/console/lag.h"

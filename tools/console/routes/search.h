@@ -4,8 +4,8 @@
  * A search ends when it has enough records, at the end of the partitions, or when it has read for
  * SEARCH_MS or has read SEARCH_SIZE_MAX bytes. It then knows where the next search can go on.
  */
-#ifndef CONSOLE_SEARCH_H
-#define CONSOLE_SEARCH_H
+#ifndef TOOLS_CONSOLE_ROUTES_SEARCH_H
+#define TOOLS_CONSOLE_ROUTES_SEARCH_H
 
 #include "tools/console/reader.h"
 

@@ -1,5 +1,5 @@
 /* post_body.c - see post_body.h. */
-#include "tools/console/post_body.h"
+#include "tools/console/routes/post_body.h"
 
 #include <errno.h>
 

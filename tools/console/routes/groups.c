@@ -5,7 +5,7 @@
  * committed offset is known and for those that members of the group read. All partitions are
  * searched only from time to time.
  */
-#include "tools/console/groups.h"
+#include "tools/console/routes/groups.h"
 
 #include <stdlib.h>
 

@@ -1,6 +1,6 @@
 /* post.h - produces a record that the page sends. */
-#ifndef CONSOLE_POST_H
-#define CONSOLE_POST_H
+#ifndef TOOLS_CONSOLE_ROUTES_POST_H
+#define TOOLS_CONSOLE_ROUTES_POST_H
 
 #include "tools/console/cluster.h"
 

@@ -1,6 +1,6 @@
 /* status.h - what the console shows about the cluster as a whole, and Millrace's control API. */
-#ifndef CONSOLE_STATUS_H
-#define CONSOLE_STATUS_H
+#ifndef TOOLS_CONSOLE_ROUTES_STATUS_H
+#define TOOLS_CONSOLE_ROUTES_STATUS_H
 
 #include "tools/console/console.h"
 

@@ -7,10 +7,10 @@
  * known. So the first window is small, and the size of the next ones follows from the size of the
  * records.
  */
-#include "tools/console/search.h"
+#include "tools/console/routes/search.h"
 
 #include "protocol/base/mem.h"
-#include "tools/console/value.h"
+#include "tools/console/routes/value.h"
 
 enum {
     WAIT_MS = 50,

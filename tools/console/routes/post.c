@@ -5,13 +5,13 @@
  * result of its record by polling the producer. The result may be reported in the poll of another
  * thread, so a mutex guards it.
  */
-#include "tools/console/post.h"
+#include "tools/console/routes/post.h"
 
 #include <stdio.h>
 
 #include "protocol/base/mem.h"
 #include "tools/console/console.h"
-#include "tools/console/post_body.h"
+#include "tools/console/routes/post_body.h"
 #include "tools/kafka/refusal.h"
 
 enum { POLL_MS = 50, NUMBER_SIZE = 32 };

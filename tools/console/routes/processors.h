@@ -1,6 +1,6 @@
 /* processors.h - the stream processors of a Millrace broker. */
-#ifndef CONSOLE_PROCESSORS_H
-#define CONSOLE_PROCESSORS_H
+#ifndef TOOLS_CONSOLE_ROUTES_PROCESSORS_H
+#define TOOLS_CONSOLE_ROUTES_PROCESSORS_H
 
 #include "tools/console/history.h"
 #include "tools/http/http.h"

@@ -1,6 +1,6 @@
 /* groups.h - the list of all consumer groups with their lags, and the details of one group. */
-#ifndef CONSOLE_GROUPS_H
-#define CONSOLE_GROUPS_H
+#ifndef TOOLS_CONSOLE_ROUTES_GROUPS_H
+#define TOOLS_CONSOLE_ROUTES_GROUPS_H
 
 #include "tools/console/cluster.h"
 #include "tools/console/history.h"

@@ -1,13 +1,13 @@
 /* records.c - see records.h. */
-#include "tools/console/records.h"
+#include "tools/console/routes/records.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
 
 #include "protocol/base/mem.h"
-#include "tools/console/position.h"
-#include "tools/console/search.h"
-#include "tools/console/value.h"
+#include "tools/console/routes/position.h"
+#include "tools/console/routes/search.h"
+#include "tools/console/routes/value.h"
 #include "tools/kafka/message.h"
 
 enum { LIMIT_DEFAULT = 100, LIMIT_MAX = 1000 };

@@ -1,6 +1,6 @@
 /* topics.h - the list of all topics with their numbers of records, and the details of one topic. */
-#ifndef CONSOLE_TOPICS_H
-#define CONSOLE_TOPICS_H
+#ifndef TOOLS_CONSOLE_ROUTES_TOPICS_H
+#define TOOLS_CONSOLE_ROUTES_TOPICS_H
 
 #include <pthread.h>
 

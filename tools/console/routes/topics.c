@@ -1,5 +1,5 @@
 /* topics.c - see topics.h. */
-#include "tools/console/topics.h"
+#include "tools/console/routes/topics.h"
 
 #include <stdlib.h>
 
@@ -7,7 +7,7 @@
 #include "tools/cli/text.h"
 #include "tools/cli/when.h"
 #include "tools/console/console.h"
-#include "tools/console/status.h"
+#include "tools/console/routes/status.h"
 #include "tools/kafka/metadata.h"
 
 enum { LIST_VALID_MS = 2000 };

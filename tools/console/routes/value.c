@@ -1,5 +1,5 @@
 /* value.c - see value.h. */
-#include "tools/console/value.h"
+#include "tools/console/routes/value.h"
 
 #include <inttypes.h>
 
