@@ -14,7 +14,7 @@
 #include "processors/loop/writers.h"
 #include "protocol/base/buffer.h"
 #include "protocol/kafka/record.h"
-#include "tools/cluster/fetcher.h"
+#include "tools/cluster/client/fetcher.h"
 
 enum { FEED_CHUNK_BYTES = 256 << 10 };
 

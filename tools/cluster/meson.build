@@ -1,10 +1,12 @@
 # `millrace process run -b`, a part of millrace-client: see README.md.
 attempt_log_source = files('attempt_log.c')
-committed_source = files('committed.c')
-outbox_source = files('outbox.c')
+committed_source = files('client/committed.c')
+outbox_source = files('client/outbox.c')
 snapshot_source = files('snapshot.c')
 tools_client_main += attempt_log_source + committed_source + outbox_source + snapshot_source + files('attempt.c',
-  'changelogs.c', 'clients.c', 'connection.c', 'coordinator.c', 'feed.c', 'fetch.c', 'fetcher.c', 'job.c', 'layout.c',
-  'leaders.c', 'library_producer.c', 'member.c', 'metrics.c', 'own_producer.c', 'positions.c', 'produce.c',
-  'restore.c', 'retry.c', 'service.c', 'steps.c', 'transaction.c', 'worker.c',
+  'changelogs.c', 'clients.c', 'client/connection.c', 'client/coordinator.c', 'feed.c', 'client/fetch.c',
+  'client/fetcher.c', 'job.c', 'layout.c',
+  'client/leaders.c', 'library_producer.c', 'member.c', 'metrics.c', 'client/own_producer.c', 'positions.c',
+  'client/produce.c',
+  'restore.c', 'client/retry.c', 'service.c', 'steps.c', 'transaction.c', 'worker.c',
   '../../broker/server/notify.c')

@@ -3,7 +3,7 @@
 
 #include "protocol/kafka/record.h"
 #include "tests/test.h"
-#include "tools/cluster/committed.h"
+#include "tools/cluster/client/committed.h"
 
 enum { PLAIN = -1, ABORTED_MAX = 4 };
 

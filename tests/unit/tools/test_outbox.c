@@ -1,5 +1,5 @@
 /* The record batches that a task's own producer sends for one partition. */
-#include "tools/cluster/outbox.h"
+#include "tools/cluster/client/outbox.h"
 
 #include "tests/test.h"
 

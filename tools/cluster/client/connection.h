@@ -4,8 +4,8 @@
  * A connection has at most one request in flight. Its first request asks for the broker's versions.
  * Errors have librdkafka's codes, which include Kafka's. A connection is closed after an error.
  */
-#ifndef CLUSTER_CONNECTION_H
-#define CLUSTER_CONNECTION_H
+#ifndef TOOLS_CLUSTER_CLIENT_CONNECTION_H
+#define TOOLS_CLUSTER_CLIENT_CONNECTION_H
 
 #include <librdkafka/rdkafka.h>
 

@@ -1,5 +1,5 @@
 /* See connection.h. */
-#include "tools/cluster/connection.h"
+#include "tools/cluster/client/connection.h"
 
 #include <errno.h>
 #include <poll.h>

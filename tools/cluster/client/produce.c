@@ -6,7 +6,7 @@
  */
 #include "protocol/base/mem.h"
 #include "protocol/base/numbers.h"
-#include "tools/cluster/own_producer.h"
+#include "tools/cluster/client/own_producer.h"
 
 enum {
     ACKS_ALL = -1,

@@ -1,5 +1,5 @@
 /* When a fetcher sends its requests, and how it waits for the responses. See fetcher.h. */
-#include "tools/cluster/fetcher.h"
+#include "tools/cluster/client/fetcher.h"
 
 #include "protocol/base/numbers.h"
 #include "tools/cluster/job.h"

@@ -7,11 +7,11 @@
  * them. Failures that can pass are retried here: the partition loses its leader, and looks for it
  * again after a pause.
  */
-#ifndef CLUSTER_FETCHER_H
-#define CLUSTER_FETCHER_H
+#ifndef TOOLS_CLUSTER_CLIENT_FETCHER_H
+#define TOOLS_CLUSTER_CLIENT_FETCHER_H
 
 #include "protocol/base/buffer.h"
-#include "tools/cluster/connection.h"
+#include "tools/cluster/client/connection.h"
 
 /* The properties of librdkafka that apply to the fetcher, too. */
 struct fetcher_settings {

@@ -5,8 +5,8 @@
  * A broker returns aborted batches, too, and lists the first offset and the producer of their
  * transactions. Such a transaction ends at the next abort marker of its producer.
  */
-#ifndef CLUSTER_COMMITTED_H
-#define CLUSTER_COMMITTED_H
+#ifndef TOOLS_CLUSTER_CLIENT_COMMITTED_H
+#define TOOLS_CLUSTER_CLIENT_COMMITTED_H
 
 #include "protocol/base/buffer.h"
 #include "protocol/kafka/messages.h"

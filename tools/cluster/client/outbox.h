@@ -3,8 +3,8 @@
  * sequence numbers. A batch stays unchanged until it is acknowledged, so that the broker can
  * recognize a repetition. An outbox does no I/O.
  */
-#ifndef CLUSTER_OUTBOX_H
-#define CLUSTER_OUTBOX_H
+#ifndef TOOLS_CLUSTER_CLIENT_OUTBOX_H
+#define TOOLS_CLUSTER_CLIENT_OUTBOX_H
 
 #include "protocol/kafka/record.h"
 

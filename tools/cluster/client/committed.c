@@ -1,5 +1,5 @@
 /* See committed.h. */
-#include "tools/cluster/committed.h"
+#include "tools/cluster/client/committed.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -3,8 +3,8 @@
 
 #include "protocol/base/mem.h"
 #include "protocol/base/numbers.h"
-#include "tools/cluster/committed.h"
-#include "tools/cluster/fetcher.h"
+#include "tools/cluster/client/committed.h"
+#include "tools/cluster/client/fetcher.h"
 #include "tools/cluster/job.h"
 
 enum { READ_COMMITTED = 1, PAUSE_MAX_MS = 1000 };

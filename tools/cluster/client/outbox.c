@@ -1,5 +1,5 @@
 /* See outbox.h. */
-#include "tools/cluster/outbox.h"
+#include "tools/cluster/client/outbox.h"
 
 void outbox_done(struct outbox *outbox)
 {

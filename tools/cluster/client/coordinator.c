@@ -7,7 +7,7 @@
  */
 #include "protocol/base/mem.h"
 #include "protocol/base/numbers.h"
-#include "tools/cluster/own_producer.h"
+#include "tools/cluster/client/own_producer.h"
 
 enum { KEY_GROUP = 0, KEY_TRANSACTION = 1 };
 

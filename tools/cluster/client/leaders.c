@@ -1,5 +1,5 @@
 /* Finds the leaders of a fetcher's partitions, with librdkafka. See fetcher.h. */
-#include "tools/cluster/fetcher.h"
+#include "tools/cluster/client/fetcher.h"
 #include "tools/cluster/job.h"
 
 enum { METADATA_MS = 1000, TROUBLE_REFRESH_MS = 1000 };

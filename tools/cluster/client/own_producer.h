@@ -7,11 +7,11 @@
  * that can pass. Any other error ends the attempt, so the producer never has to recover a sequence
  * or an epoch: the next attempt gets new ones. The functions return the codes of worker.h.
  */
-#ifndef CLUSTER_OWN_PRODUCER_H
-#define CLUSTER_OWN_PRODUCER_H
+#ifndef TOOLS_CLUSTER_CLIENT_OWN_PRODUCER_H
+#define TOOLS_CLUSTER_CLIENT_OWN_PRODUCER_H
 
-#include "tools/cluster/connection.h"
-#include "tools/cluster/outbox.h"
+#include "tools/cluster/client/connection.h"
+#include "tools/cluster/client/outbox.h"
 #include "tools/cluster/worker.h"
 
 /* A partition of a target. */

@@ -1,5 +1,5 @@
 /* The outboxes of a task's own producer, and the order of its requests. See own_producer.h. */
-#include "tools/cluster/own_producer.h"
+#include "tools/cluster/client/own_producer.h"
 
 #include "protocol/base/mem.h"
 

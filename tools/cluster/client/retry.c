@@ -2,7 +2,7 @@
 #include <errno.h>
 
 #include "protocol/base/numbers.h"
-#include "tools/cluster/own_producer.h"
+#include "tools/cluster/client/own_producer.h"
 
 /* The first pause is short, because Kafka refuses the start of a transaction until it has written
  * the markers of the last one. */
