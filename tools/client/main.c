@@ -13,7 +13,7 @@
 #include "tools/client/produce.h"
 #include "tools/client/run.h"
 #include "tools/client/sql.h"
-#include "tools/client/topics.h"
+#include "tools/commands/topics/topics.h"
 #include "tools/console/console.h"
 #include "tools/mirror/command.h"
 

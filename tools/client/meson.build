@@ -6,7 +6,8 @@ tools_client_main = files('cluster.c', '../kafka/cluster_version.c', 'consume.c'
   'run.c', 'run_input.c', 'run_output.c', '../kafka/sender.c', '../kafka/session.c', 'sql.c', 'sql_broker.c',
   'sql_kafka.c', 'sql_local.c', 'sql_print.c', 'sql_shell.c', '../kafka/start.c', '../kafka/targets.c',
   '../kafka/task_offsets.c',
-  '../kafka/topic_configs.c', 'topics.c', 'topics_alter.c', 'topics_describe.c', 'topics_trim.c', 'workbook.c',
+  '../kafka/topic_configs.c', '../commands/topics/topics.c', '../commands/topics/topics_alter.c',
+  '../commands/topics/topics_describe.c', '../commands/topics/topics_trim.c', 'workbook.c',
   'zip_writer.c')
 
 # The configuration files of clients, with the parsers of the broker's own files.

@@ -4,7 +4,7 @@
 
 #include "protocol/text/terminal.h"
 #include "tools/cli/table.h"
-#include "tools/client/topics.h"
+#include "tools/commands/topics/topics.h"
 #include "tools/kafka/targets.h"
 
 enum { ARGUMENTS_MAX = 10000, WHAT_SIZE = 512 };

@@ -11,7 +11,7 @@
 
 #include "protocol/base/mem.h"
 #include "protocol/text/terminal.h"
-#include "tools/client/topics.h"
+#include "tools/commands/topics/topics.h"
 #include "tools/kafka/topic_configs.h"
 
 enum { ERROR_TEXT_SIZE = 512, PARTITIONS_MAX = 1000000, RETRY_MS = 50 };

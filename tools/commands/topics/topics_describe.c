@@ -7,7 +7,7 @@
 #include "protocol/base/mem.h"
 #include "protocol/text/terminal.h"
 #include "tools/cli/table.h"
-#include "tools/client/topics.h"
+#include "tools/commands/topics/topics.h"
 #include "tools/kafka/metadata.h"
 #include "tools/kafka/topic_configs.h"
 

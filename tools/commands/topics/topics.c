@@ -4,7 +4,7 @@
  * If several topics are given, the command tries all of them. The exit code reports whether all
  * succeeded.
  */
-#include "tools/client/topics.h"
+#include "tools/commands/topics/topics.h"
 
 #include <inttypes.h>
 #include <stdio.h>
