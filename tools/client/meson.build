@@ -1,6 +1,7 @@
 # The program millrace-client; the console is in ../console.
 tools_client_main = files('cluster.c', '../kafka/cluster_version.c', 'consume.c', 'consume_group.c', 'consume_print.c',
-  'consume_topics.c', '../kafka/group_info.c', 'groups.c', 'groups_delete.c', 'groups_reset.c', 'main.c',
+  'consume_topics.c', '../kafka/group_info.c', '../commands/groups/groups.c', '../commands/groups/groups_delete.c',
+  '../commands/groups/groups_reset.c', 'main.c',
   '../kafka/message.c',
   '../kafka/metadata.c', 'produce.c', '../kafka/refusal.c',
   'run.c', 'run_input.c', 'run_output.c', '../kafka/sender.c', '../kafka/session.c', 'sql.c', 'sql_broker.c',

@@ -9,7 +9,7 @@
 
 #include "protocol/text/terminal.h"
 #include "tools/cli/table.h"
-#include "tools/client/groups.h"
+#include "tools/commands/groups/groups.h"
 #include "tools/kafka/group_info.h"
 #include "tools/kafka/targets.h"
 

@@ -5,7 +5,7 @@
  * the end offset of each partition. It shows partitions that have a committed offset or an owner.
  * The lag is the end offset minus the committed offset; without a committed offset it is unknown.
  */
-#include "tools/client/groups.h"
+#include "tools/commands/groups/groups.h"
 
 #include <inttypes.h>
 #include <stdio.h>

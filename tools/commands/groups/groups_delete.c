@@ -3,7 +3,7 @@
 
 #include "protocol/base/mem.h"
 #include "protocol/text/terminal.h"
-#include "tools/client/groups.h"
+#include "tools/commands/groups/groups.h"
 #include "tools/kafka/session.h"
 
 enum { ARGUMENTS_MAX = 10000, WHAT_SIZE = 512 };
