@@ -3,7 +3,7 @@ tools_client_main = files('cluster.c', '../kafka/cluster_version.c', 'consume.c'
   'consume_topics.c', '../kafka/group_info.c', '../commands/groups/groups.c', '../commands/groups/groups_delete.c',
   '../commands/groups/groups_reset.c', 'main.c',
   '../kafka/message.c',
-  '../kafka/metadata.c', 'produce.c', '../kafka/refusal.c',
+  '../kafka/metadata.c', '../commands/produce/produce.c', '../kafka/refusal.c',
   'run.c', 'run_input.c', 'run_output.c', '../kafka/sender.c', '../kafka/session.c', 'sql.c', 'sql_broker.c',
   'sql_kafka.c', 'sql_local.c', 'sql_print.c', 'sql_shell.c', '../kafka/start.c', '../kafka/targets.c',
   '../kafka/task_offsets.c',

@@ -13,7 +13,7 @@
  * - 130: SIGINT or SIGTERM ended the input. Records that were read before are still delivered,
  *   unless a second signal arrives.
  */
-#include "tools/client/produce.h"
+#include "tools/commands/produce/produce.h"
 
 #include <errno.h>
 #include <fcntl.h>
