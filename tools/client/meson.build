@@ -1,6 +1,8 @@
 # The program millrace-client; the console is in ../console.
-tools_client_main = files('cluster.c', '../kafka/cluster_version.c', 'consume.c', 'consume_group.c', 'consume_print.c',
-  'consume_topics.c', '../kafka/group_info.c', '../commands/groups/groups.c', '../commands/groups/groups_delete.c',
+tools_client_main = files('cluster.c', '../kafka/cluster_version.c', '../commands/consume/consume.c',
+  '../commands/consume/consume_group.c', '../commands/consume/consume_print.c',
+  '../commands/consume/consume_topics.c', '../kafka/group_info.c', '../commands/groups/groups.c',
+  '../commands/groups/groups_delete.c',
   '../commands/groups/groups_reset.c', 'main.c',
   '../kafka/message.c',
   '../kafka/metadata.c', '../commands/produce/produce.c', '../kafka/refusal.c',

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "protocol/base/mem.h"
-#include "tools/client/consume.h"
+#include "tools/commands/consume/consume.h"
 
 void consume_add_topics(struct consume *consume)
 {

@@ -5,7 +5,7 @@
 
 #include "protocol/base/mem.h"
 #include "protocol/text/terminal.h"
-#include "tools/client/consume.h"
+#include "tools/commands/consume/consume.h"
 
 enum { OUTPUT_SIZE = 64 * 1024 }; /* the output is printed when it has this many bytes */
 

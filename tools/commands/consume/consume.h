@@ -5,8 +5,8 @@
  * topics and where to read them, consume_group.c reads as a member of a group, and consume_print.c
  * prints the records.
  */
-#ifndef CLIENT_CONSUME_H
-#define CLIENT_CONSUME_H
+#ifndef TOOLS_COMMANDS_CONSUME_CONSUME_H
+#define TOOLS_COMMANDS_CONSUME_CONSUME_H
 
 #include "tools/cli/interrupt.h"
 #include "tools/kafka/message.h"

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "protocol/base/mem.h"
-#include "tools/client/consume.h"
+#include "tools/commands/consume/consume.h"
 
 static void add_partitions(struct consume *consume, const rd_kafka_topic_partition_list_t *list)
 {

@@ -15,7 +15,7 @@
  * command waits for the broker instead. If the output is a pipe and its reader closes it, the
  * command exits with 0.
  */
-#include "tools/client/consume.h"
+#include "tools/commands/consume/consume.h"
 
 #include <errno.h>
 #include <inttypes.h>
