@@ -6,12 +6,14 @@ tools_client_main = files('cluster.c', '../kafka/cluster_version.c', '../command
   '../commands/groups/groups_reset.c', 'main.c',
   '../kafka/message.c',
   '../kafka/metadata.c', '../commands/produce/produce.c', '../kafka/refusal.c',
-  'run.c', 'run_input.c', 'run_output.c', '../kafka/sender.c', '../kafka/session.c', 'sql.c', 'sql_broker.c',
-  'sql_kafka.c', 'sql_local.c', 'sql_print.c', 'sql_shell.c', '../kafka/start.c', '../kafka/targets.c',
+  'run.c', 'run_input.c', 'run_output.c', '../kafka/sender.c', '../kafka/session.c', '../commands/sql/sql.c',
+  '../commands/sql/sql_broker.c',
+  '../commands/sql/sql_kafka.c', '../commands/sql/sql_local.c', '../commands/sql/sql_print.c',
+  '../commands/sql/sql_shell.c', '../kafka/start.c', '../kafka/targets.c',
   '../kafka/task_offsets.c',
   '../kafka/topic_configs.c', '../commands/topics/topics.c', '../commands/topics/topics_alter.c',
-  '../commands/topics/topics_describe.c', '../commands/topics/topics_trim.c', 'workbook.c',
-  'zip_writer.c')
+  '../commands/topics/topics_describe.c', '../commands/topics/topics_trim.c', '../commands/sql/workbook.c',
+  '../commands/sql/zip_writer.c')
 
 # The configuration files of clients, with the parsers of the broker's own files.
 client_file_lib = static_library('client_file', '../kafka/client_file.c', '../kafka/client_properties.c',

@@ -1,5 +1,5 @@
 /* sql_kafka.c - see sql_kafka.h. */
-#include "tools/client/sql_kafka.h"
+#include "tools/commands/sql/sql_kafka.h"
 
 #include <errno.h>
 

@@ -7,13 +7,13 @@
  *     sql_local.c  executes them in this process, over the topics of any Kafka cluster
  *     sql_print.c  prints the rows
  */
-#ifndef CLIENT_SQL_H
-#define CLIENT_SQL_H
+#ifndef TOOLS_COMMANDS_SQL_SQL_H
+#define TOOLS_COMMANDS_SQL_SQL_H
 
 #include "processors/sql/language/token.h"
 #include "protocol/base/bytes.h"
 #include "tools/cli/interrupt.h"
-#include "tools/client/workbook.h"
+#include "tools/commands/sql/workbook.h"
 #include "tools/kafka/session.h"
 
 struct sql_settings {

@@ -1,6 +1,6 @@
 /* zip_writer.h - writes a ZIP archive of less than 4 GiB without seeking. */
-#ifndef CLIENT_ZIP_WRITER_H
-#define CLIENT_ZIP_WRITER_H
+#ifndef TOOLS_COMMANDS_SQL_ZIP_WRITER_H
+#define TOOLS_COMMANDS_SQL_ZIP_WRITER_H
 
 #include "protocol/base/bytes.h"
 

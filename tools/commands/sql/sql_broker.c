@@ -6,7 +6,7 @@
 #include "protocol/base/mem.h"
 #include "protocol/formats/json/json.h"
 #include "tools/cli/control.h"
-#include "tools/client/sql.h"
+#include "tools/commands/sql/sql.h"
 
 struct broker_backend {
     struct sql_backend backend;

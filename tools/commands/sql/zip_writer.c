@@ -1,5 +1,5 @@
 /* zip_writer.c - see zip_writer.h. The format is that of PKWARE's APPNOTE.TXT, section 4.3. */
-#include "tools/client/zip_writer.h"
+#include "tools/commands/sql/zip_writer.h"
 
 #include <errno.h>
 #define ZLIB_CONST

@@ -5,7 +5,7 @@
 #include "protocol/formats/json/json.h"
 #include "protocol/text/terminal.h"
 #include "tools/cli/table.h"
-#include "tools/client/sql.h"
+#include "tools/commands/sql/sql.h"
 
 enum { TABLE_CELLS_MAX = 50000 }; /* that are kept to align the columns */
 

@@ -7,8 +7,8 @@
  *
  * The functions that add something keep the first error, and then do nothing.
  */
-#ifndef CLIENT_WORKBOOK_H
-#define CLIENT_WORKBOOK_H
+#ifndef TOOLS_COMMANDS_SQL_WORKBOOK_H
+#define TOOLS_COMMANDS_SQL_WORKBOOK_H
 
 #include "protocol/base/bytes.h"
 

@@ -1,5 +1,5 @@
 /* sql.c - the command `millrace sql`. See sql.h. */
-#include "tools/client/sql.h"
+#include "tools/commands/sql/sql.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -15,7 +15,7 @@
 #include "processors/sql/language/token.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/terminal.h"
-#include "tools/client/sql.h"
+#include "tools/commands/sql/sql.h"
 
 enum { HISTORY_LINES = 1000 };
 

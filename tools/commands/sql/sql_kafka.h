@@ -1,6 +1,6 @@
 /* sql_kafka.h - lets queries read the topics of any Kafka cluster, with librdkafka. */
-#ifndef CLIENT_SQL_KAFKA_H
-#define CLIENT_SQL_KAFKA_H
+#ifndef TOOLS_COMMANDS_SQL_SQL_KAFKA_H
+#define TOOLS_COMMANDS_SQL_SQL_KAFKA_H
 
 #include <pthread.h>
 

@@ -1,9 +1,9 @@
 /* workbook.c - see workbook.h. */
-#include "tools/client/workbook.h"
+#include "tools/commands/sql/workbook.h"
 
 #include "protocol/base/mem.h"
 #include "protocol/text/terminal.h"
-#include "tools/client/zip_writer.h"
+#include "tools/commands/sql/zip_writer.h"
 
 enum {
     /* the limits of Excel */

@@ -16,8 +16,8 @@
 #include "processors/sql/live/script.h"
 #include "protocol/base/mem.h"
 #include "storage/platform/clock.h"
-#include "tools/client/sql.h"
-#include "tools/client/sql_kafka.h"
+#include "tools/commands/sql/sql.h"
+#include "tools/commands/sql/sql_kafka.h"
 
 struct declaration {
     char *name, *text;
