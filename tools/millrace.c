@@ -22,7 +22,7 @@
 #include "tools/bench/command.h"
 #include "tools/cli/client_program.h"
 #include "tools/cli/command.h"
-#include "tools/process.h"
+#include "tools/commands/process/process.h"
 #include "tools/storage.h"
 #include "tools/top.h"
 #include "tools/users.h"

@@ -8,9 +8,9 @@
 
 #include "protocol/text/terminal.h"
 #include "tools/client/cluster.h"
-#include "tools/client/run.h"
 #include "tools/commands/consume/consume.h"
 #include "tools/commands/groups/groups.h"
+#include "tools/commands/process/run.h"
 #include "tools/commands/produce/produce.h"
 #include "tools/commands/sql/sql.h"
 #include "tools/commands/topics/topics.h"

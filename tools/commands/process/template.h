@@ -1,6 +1,6 @@
 /* template.h - writes the directory of a new processor, for `millrace process new`. */
-#ifndef TOOLS_TEMPLATE_H
-#define TOOLS_TEMPLATE_H
+#ifndef TOOLS_COMMANDS_PROCESS_TEMPLATE_H
+#define TOOLS_COMMANDS_PROCESS_TEMPLATE_H
 
 #include "protocol/base/bytes.h"
 #include "protocol/base/check.h"

@@ -1,6 +1,6 @@
 /* process_test.h - `millrace process test`: runs a processor without a broker. */
-#ifndef TOOLS_PROCESS_TEST_H
-#define TOOLS_PROCESS_TEST_H
+#ifndef TOOLS_COMMANDS_PROCESS_PROCESS_TEST_H
+#define TOOLS_COMMANDS_PROCESS_PROCESS_TEST_H
 
 #include "tools/cli/command.h"
 

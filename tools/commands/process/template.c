@@ -4,7 +4,7 @@
  * template_write checks all paths before it writes the first file. So if one of the files exists
  * already, the directory stays unchanged.
  */
-#include "tools/template.h"
+#include "tools/commands/process/template.h"
 
 #include <errno.h>
 #include <fcntl.h>

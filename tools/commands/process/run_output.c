@@ -4,7 +4,7 @@
 
 #include "protocol/base/mem.h"
 #include "tools/cli/interrupt.h"
-#include "tools/client/run.h"
+#include "tools/commands/process/run.h"
 #include "tools/kafka/message.h"
 
 enum { WAIT_MS = 100 };

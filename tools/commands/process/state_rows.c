@@ -1,5 +1,5 @@
 /* state_rows.c - see state_rows.h. */
-#include "tools/state_rows.h"
+#include "tools/commands/process/state_rows.h"
 
 #include <stdio.h>
 #include <stdlib.h>

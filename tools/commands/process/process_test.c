@@ -6,7 +6,7 @@
  * and counters go to standard error. The plugin runs in this process, so debuggers and sanitizers
  * work.
  */
-#include "tools/process_test.h"
+#include "tools/commands/process/process_test.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -29,7 +29,7 @@
 #include "tools/cli/line.h"
 #include "tools/cli/print_json.h"
 #include "tools/cli/record.h"
-#include "tools/state_rows.h"
+#include "tools/commands/process/state_rows.h"
 
 enum {
     ERROR_TEXT_SIZE = 1024,

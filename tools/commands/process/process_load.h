@@ -1,6 +1,6 @@
 /* process_load.h - `millrace process load`. */
-#ifndef TOOLS_PROCESS_LOAD_H
-#define TOOLS_PROCESS_LOAD_H
+#ifndef TOOLS_COMMANDS_PROCESS_PROCESS_LOAD_H
+#define TOOLS_COMMANDS_PROCESS_PROCESS_LOAD_H
 
 #include "tools/cli/process_request.h"
 

@@ -1,5 +1,5 @@
 /* Starts a processor again at another position, without state. See process_rewind.h. */
-#include "tools/process_rewind.h"
+#include "tools/commands/process/process_rewind.h"
 
 #include <string.h>
 

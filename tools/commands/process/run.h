@@ -3,8 +3,8 @@
  * Kafka cluster. The processors run in this process (processors/driver), and their input and output
  * are in memory. Without --until-end, the command is cluster/service.h.
  */
-#ifndef CLIENT_RUN_H
-#define CLIENT_RUN_H
+#ifndef TOOLS_COMMANDS_PROCESS_RUN_H
+#define TOOLS_COMMANDS_PROCESS_RUN_H
 
 #include "processors/driver/driver.h"
 #include "tools/kafka/session.h"

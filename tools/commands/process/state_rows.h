@@ -3,8 +3,8 @@
  *
  * Rows have the form of broker/control/state_json.h.
  */
-#ifndef TOOLS_STATE_ROWS_H
-#define TOOLS_STATE_ROWS_H
+#ifndef TOOLS_COMMANDS_PROCESS_STATE_ROWS_H
+#define TOOLS_COMMANDS_PROCESS_STATE_ROWS_H
 
 #include <jansson.h>
 #include <stdbool.h>

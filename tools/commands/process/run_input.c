@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "protocol/base/mem.h"
-#include "tools/client/run.h"
+#include "tools/commands/process/run.h"
 #include "tools/kafka/message.h"
 #include "tools/kafka/start.h"
 

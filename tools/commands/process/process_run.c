@@ -5,7 +5,7 @@
  * The processors run in the broker. So if the broker restarts, the run continues there, and this
  * command waits for the broker.
  */
-#include "tools/process_run.h"
+#include "tools/commands/process/process_run.h"
 
 #include <string.h>
 #include <unistd.h>
@@ -17,7 +17,7 @@
 #include "tools/cli/control.h"
 #include "tools/cli/interrupt.h"
 #include "tools/cli/print_json.h"
-#include "tools/process_load.h"
+#include "tools/commands/process/process_load.h"
 
 enum {
     POLL_FIRST_MS = 20, /* a short run ends soon; each wait is longer, up to POLL_MAX_MS */

@@ -1,5 +1,5 @@
 /* Prints all that the broker reports about one processor. See process_show.h. */
-#include "tools/process_show.h"
+#include "tools/commands/process/process_show.h"
 
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* process_query.h - `millrace process query`: reads the state of a running processor. */
-#ifndef TOOLS_PROCESS_QUERY_H
-#define TOOLS_PROCESS_QUERY_H
+#ifndef TOOLS_COMMANDS_PROCESS_PROCESS_QUERY_H
+#define TOOLS_COMMANDS_PROCESS_PROCESS_QUERY_H
 
 #include "tools/cli/process_request.h"
 

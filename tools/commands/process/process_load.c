@@ -1,5 +1,5 @@
 /* Loads a processor into the running broker. See process_load.h. */
-#include "tools/process_load.h"
+#include "tools/commands/process/process_load.h"
 
 #include <errno.h>
 #include <limits.h>

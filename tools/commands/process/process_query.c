@@ -5,7 +5,7 @@
  * The broker returns the rows in many responses and in no order. So this command collects and sorts
  * them. With --limit, it keeps only the first rows, and asks no more for keys after them.
  */
-#include "tools/process_query.h"
+#include "tools/commands/process/process_query.h"
 
 #include <stdio.h>
 
@@ -16,7 +16,7 @@
 #include "tools/cli/line.h"
 #include "tools/cli/print_json.h"
 #include "tools/cli/when.h"
-#include "tools/state_rows.h"
+#include "tools/commands/process/state_rows.h"
 
 enum { ROWS_SPARE = 10000 }; /* with --limit: sort when there are so many more rows */
 

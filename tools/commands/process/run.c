@@ -1,5 +1,5 @@
 /* run.c - `millrace process run -b`, and its bounded runs. See run.h. */
-#include "tools/client/run.h"
+#include "tools/commands/process/run.h"
 
 #include <inttypes.h>
 #include <stdio.h>

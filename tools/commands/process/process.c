@@ -5,7 +5,7 @@
  * list, show, load, unload and skip send one request to the running broker (control.h). new only
  * writes files.
  */
-#include "tools/process.h"
+#include "tools/commands/process/process.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -19,13 +19,13 @@
 #include "tools/cli/control.h"
 #include "tools/cli/print_json.h"
 #include "tools/cli/table.h"
-#include "tools/process_load.h"
-#include "tools/process_query.h"
-#include "tools/process_rewind.h"
-#include "tools/process_run.h"
-#include "tools/process_show.h"
-#include "tools/process_test.h"
-#include "tools/template.h"
+#include "tools/commands/process/process_load.h"
+#include "tools/commands/process/process_query.h"
+#include "tools/commands/process/process_rewind.h"
+#include "tools/commands/process/process_run.h"
+#include "tools/commands/process/process_show.h"
+#include "tools/commands/process/process_test.h"
+#include "tools/commands/process/template.h"
 
 /* ---- list ----------------------------------------------------------------------------------- */
 
