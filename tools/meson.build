@@ -27,17 +27,17 @@ embedded = custom_target('embedded.c', output: 'embedded.c', depend_files: templ
 tools_lib = static_library('tools', 'cli/interrupt.c', 'cli/when.c', 'cli/character.c', 'cli/command.c',
   'cli/control.c',
   'cli/client_program.c', 'link/link.c', 'link/link_request.c', 'cli/print_json.c', 'commands/process/process.c',
-  'commands/process/process_load.c',
   'cli/process_request.c',
+  'commands/process/process_load.c',
   'commands/process/process_rewind.c', 'commands/process/process_run.c', 'commands/process/process_show.c',
-  'cli/table.c', 'commands/process/template.c', 'top_figures.c', 'top_screen.c',
+  'cli/table.c', 'commands/process/template.c', 'commands/top/top_figures.c', 'commands/top/top_screen.c',
   embedded,
   dependencies: [protocol_dep, jansson_dep, http_parser_dep], include_directories: root_include)
 tools_dep = declare_dependency(link_with: tools_lib,
   dependencies: [protocol_dep, jansson_dep, http_parser_dep])
 tools_millrace_main = files('acls.c', 'cli/fatal_signal.c', 'millrace.c', 'commands/process/process_query.c',
   'commands/process/process_test.c',
-  'commands/process/state_rows.c', 'storage.c', 'top.c', 'top_terminal.c', 'users.c')
+  'commands/process/state_rows.c', 'storage.c', 'commands/top/top.c', 'commands/top/top_terminal.c', 'users.c')
 
 # What the client commands do without librdkafka, so that unit tests can do without it too.
 tools_text_lib = static_library('tools_text',

@@ -23,8 +23,8 @@
 #include "tools/cli/client_program.h"
 #include "tools/cli/command.h"
 #include "tools/commands/process/process.h"
+#include "tools/commands/top/top.h"
 #include "tools/storage.h"
-#include "tools/top.h"
 #include "tools/users.h"
 
 static const char help[] =

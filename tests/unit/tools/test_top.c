@@ -1,7 +1,7 @@
 /* The figures and the screen of `millrace top`. */
 #include "tests/test.h"
-#include "tools/top_figures.h"
-#include "tools/top_screen.h"
+#include "tools/commands/top/top_figures.h"
+#include "tools/commands/top/top_screen.h"
 
 static void assert_number(double number, const char *expected)
 {

@@ -1,5 +1,5 @@
 /* See top_screen.h. */
-#include "tools/top_screen.h"
+#include "tools/commands/top/top_screen.h"
 
 #include <stdbool.h>
 #include <stdio.h>

@@ -2,8 +2,8 @@
  * top_figures.h - computes what `millrace top` shows from two responses to GET /v1/metrics: rates,
  * latencies, and the busiest topics, groups and processors.
  */
-#ifndef TOOLS_TOP_FIGURES_H
-#define TOOLS_TOP_FIGURES_H
+#ifndef TOOLS_COMMANDS_TOP_TOP_FIGURES_H
+#define TOOLS_COMMANDS_TOP_TOP_FIGURES_H
 
 #include <jansson.h>
 #include <stddef.h>

@@ -1,5 +1,5 @@
 /* See top_terminal.h. The sequences are those of ECMA-48 and xterm, which all terminals know. */
-#include "tools/top_terminal.h"
+#include "tools/commands/top/top_terminal.h"
 
 #include <errno.h>
 #include <poll.h>

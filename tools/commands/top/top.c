@@ -5,7 +5,7 @@
  * before it. In a terminal it draws on the alternate screen; otherwise, and with --once, it prints
  * lines.
  */
-#include "tools/top.h"
+#include "tools/commands/top/top.h"
 
 #include <poll.h>
 #include <stdio.h>
@@ -19,9 +19,9 @@
 #include "tools/cli/control.h"
 #include "tools/cli/print_json.h"
 #include "tools/cli/process_request.h"
-#include "tools/top_figures.h"
-#include "tools/top_screen.h"
-#include "tools/top_terminal.h"
+#include "tools/commands/top/top_figures.h"
+#include "tools/commands/top/top_screen.h"
+#include "tools/commands/top/top_terminal.h"
 
 enum { REFRESH_MS = 1000, COLUMNS_DEFAULT = 80 };
 

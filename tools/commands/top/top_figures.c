@@ -5,7 +5,7 @@
  * two columns. If a counter has fallen, its topic was deleted and created again, or the broker has
  * restarted; then it counts from 0.
  */
-#include "tools/top_figures.h"
+#include "tools/commands/top/top_figures.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -2,8 +2,8 @@
  * top_terminal.h - a terminal as a screen without scrolling: size, keys, and its old state at the
  * end, also if a signal ends the process.
  */
-#ifndef TOOLS_TOP_TERMINAL_H
-#define TOOLS_TOP_TERMINAL_H
+#ifndef TOOLS_COMMANDS_TOP_TOP_TERMINAL_H
+#define TOOLS_COMMANDS_TOP_TOP_TERMINAL_H
 
 #include <stdbool.h>
 #include <stddef.h>

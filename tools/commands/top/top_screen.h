@@ -4,13 +4,13 @@
  * A line never has more columns than asked for. Control characters in names become '?', so that a
  * name cannot send commands to the terminal.
  */
-#ifndef TOOLS_TOP_SCREEN_H
-#define TOOLS_TOP_SCREEN_H
+#ifndef TOOLS_COMMANDS_TOP_TOP_SCREEN_H
+#define TOOLS_COMMANDS_TOP_TOP_SCREEN_H
 
 #include <stddef.h>
 
 #include "protocol/base/bytes.h"
-#include "tools/top_figures.h"
+#include "tools/commands/top/top_figures.h"
 
 struct top_screen {
     size_t columns, rows;
