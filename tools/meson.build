@@ -35,9 +35,11 @@ tools_lib = static_library('tools', 'cli/interrupt.c', 'cli/when.c', 'cli/charac
   dependencies: [protocol_dep, jansson_dep, http_parser_dep], include_directories: root_include)
 tools_dep = declare_dependency(link_with: tools_lib,
   dependencies: [protocol_dep, jansson_dep, http_parser_dep])
-tools_millrace_main = files('acls.c', 'cli/fatal_signal.c', 'millrace.c', 'commands/process/process_query.c',
+tools_millrace_main = files('commands/admin/acls.c', 'cli/fatal_signal.c', 'millrace.c',
+  'commands/process/process_query.c',
   'commands/process/process_test.c',
-  'commands/process/state_rows.c', 'storage.c', 'commands/top/top.c', 'commands/top/top_terminal.c', 'users.c')
+  'commands/process/state_rows.c', 'commands/admin/storage.c', 'commands/top/top.c', 'commands/top/top_terminal.c',
+  'commands/admin/users.c')
 
 # What the client commands do without librdkafka, so that unit tests can do without it too.
 tools_text_lib = static_library('tools_text',

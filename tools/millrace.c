@@ -18,14 +18,14 @@
 #include "protocol/base/mem.h"
 #include "protocol/text/nearest.h"
 #include "protocol/text/terminal.h"
-#include "tools/acls.h"
 #include "tools/bench/command.h"
 #include "tools/cli/client_program.h"
 #include "tools/cli/command.h"
+#include "tools/commands/admin/acls.h"
+#include "tools/commands/admin/storage.h"
+#include "tools/commands/admin/users.h"
 #include "tools/commands/process/process.h"
 #include "tools/commands/top/top.h"
-#include "tools/storage.h"
-#include "tools/users.h"
 
 static const char help[] =
     "Usage: millrace COMMAND [ARGUMENT]...\n"

@@ -109,7 +109,7 @@ EXEMPT = {
     ("calls", "processors/isolation/sandbox.c"): "writes a file in /proc; ends a worker process",
     ("calls", "processors/isolation/worker_main.c"): "ends a worker process without destructors of its plugin",
     ("output", "tools/cli/table.c"): "filters each character, as it measures its width",
-    ("output", "tools/users.c"): "asks for a password on /dev/tty",
+    ("output", "tools/commands/admin/users.c"): "asks for a password on /dev/tty",
     ("calls", "processors/isolation/shared.c"): "gives shared memory its size",
     ("locale", "protocol/text/c_locale.c"): "calls them in the locale C",
     ("locale", "broker/config/json_text.c"): "jansson gets no reals",

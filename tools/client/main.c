@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "protocol/text/terminal.h"
-#include "tools/client/cluster.h"
+#include "tools/commands/admin/cluster.h"
 #include "tools/commands/consume/consume.h"
 #include "tools/commands/groups/groups.h"
 #include "tools/commands/process/run.h"

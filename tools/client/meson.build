@@ -1,5 +1,5 @@
 # The program millrace-client; the console is in ../console.
-tools_client_main = files('cluster.c', '../kafka/cluster_version.c', '../commands/consume/consume.c',
+tools_client_main = files('../commands/admin/cluster.c', '../kafka/cluster_version.c', '../commands/consume/consume.c',
   '../commands/consume/consume_group.c', '../commands/consume/consume_print.c',
   '../commands/consume/consume_topics.c', '../kafka/group_info.c', '../commands/groups/groups.c',
   '../commands/groups/groups_delete.c',

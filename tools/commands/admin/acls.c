@@ -4,7 +4,7 @@
  * The commands use the broker's control socket, so they also work before any user has a right. The
  * options are those of Kafka's kafka-acls, as far as they make sense here.
  */
-#include "tools/acls.h"
+#include "tools/commands/admin/acls.h"
 
 #include <jansson.h>
 #include <stdio.h>

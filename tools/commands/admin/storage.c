@@ -7,7 +7,7 @@
  * object at the end. Messages of the recovery go to standard error and, with --json, also into this
  * object.
  */
-#include "tools/storage.h"
+#include "tools/commands/admin/storage.h"
 
 #include <errno.h>
 #include <grp.h>

@@ -5,7 +5,7 @@
  * salted password is computed here; the broker never gets the password itself. A password is no
  * argument or option, because other users of the machine can see the arguments of a program.
  */
-#include "tools/users.h"
+#include "tools/commands/admin/users.h"
 
 #include <errno.h>
 #include <fcntl.h>

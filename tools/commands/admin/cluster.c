@@ -4,7 +4,7 @@
  * The control socket of this machine may belong to a broker of another cluster than
  * --bootstrap-server names. So its status is shown only if it has the same cluster id.
  */
-#include "tools/client/cluster.h"
+#include "tools/commands/admin/cluster.h"
 
 #include <inttypes.h>
 #include <stdio.h>
