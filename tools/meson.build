@@ -24,36 +24,28 @@ embed = files('generators/embed.py')
 embedded = custom_target('embedded.c', output: 'embedded.c', depend_files: template_inputs,
   command: [python, embed, '@OUTPUT@', template_arguments])
 
-tools_lib = static_library('tools', 'cli/interrupt.c', 'cli/when.c', 'cli/character.c', 'cli/command.c',
-  'cli/control.c',
-  'cli/client_program.c', 'link/link.c', 'link/link_request.c', 'cli/print_json.c', 'commands/process/process.c',
-  'cli/process_request.c',
-  'commands/process/process_load.c',
-  'commands/process/process_rewind.c', 'commands/process/process_run.c', 'commands/process/process_show.c',
-  'cli/table.c', 'commands/process/template.c', 'commands/top/top_figures.c', 'commands/top/top_screen.c',
+tools_lib = static_library('tools', 'cli/character.c', 'cli/client_program.c', 'cli/command.c', 'cli/control.c',
+  'cli/interrupt.c', 'cli/print_json.c', 'cli/process_request.c', 'cli/table.c', 'cli/when.c',
+  'commands/process/process.c', 'commands/process/process_load.c', 'commands/process/process_rewind.c',
+  'commands/process/process_run.c', 'commands/process/process_show.c', 'commands/process/template.c',
+  'commands/top/top_figures.c', 'commands/top/top_screen.c', 'link/link.c', 'link/link_request.c',
   embedded,
   dependencies: [protocol_dep, jansson_dep, http_parser_dep], include_directories: root_include)
 tools_dep = declare_dependency(link_with: tools_lib,
   dependencies: [protocol_dep, jansson_dep, http_parser_dep])
-tools_millrace_main = files('commands/admin/acls.c', 'cli/fatal_signal.c', 'millrace.c',
-  'commands/process/process_query.c',
-  'commands/process/process_test.c',
-  'commands/process/state_rows.c', 'commands/admin/storage.c', 'commands/top/top.c', 'commands/top/top_terminal.c',
-  'commands/admin/users.c')
 
 # What the client commands do without librdkafka, so that unit tests can do without it too.
-tools_text_lib = static_library('tools_text',
-  'cli/input.c', 'cli/line.c', 'cli/record.c',
-  'cli/record_format.c',
-  'cli/text.c', 'console/guard.c', 'console/history.c', 'console/routes/position.c', 'console/routes/post_body.c',
-  'http/url.c', 'console/routes/value.c', 'mirror/copy_map.c', 'bench/latency.c',
+tools_text_lib = static_library('tools_text', 'bench/latency.c', 'cli/input.c', 'cli/line.c', 'cli/record.c',
+  'cli/record_format.c', 'cli/text.c', 'console/guard.c', 'console/history.c', 'console/routes/position.c',
+  'console/routes/post_body.c', 'console/routes/value.c', 'http/url.c', 'mirror/copy_map.c',
   dependencies: [protocol_dep, jansson_dep])
 tools_text_dep = declare_dependency(link_with: tools_text_lib, dependencies: [tools_dep])
 
 tools_client_dep = declare_dependency(
   dependencies: [tools_text_dep, processors_dep, sql_dep, edit_dep, rdkafka_dep, threads_dep])
+subdir('commands')
+subdir('kafka')
 subdir('bench')
-subdir('client')
 subdir('cluster')
 subdir('console')
 subdir('mirror')

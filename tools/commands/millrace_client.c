@@ -1,5 +1,6 @@
 /*
- * main.c - the program millrace-client: commands for any Kafka cluster, using librdkafka.
+ * millrace_client.c - the program millrace-client: commands for any Kafka cluster, using
+ * librdkafka.
  *
  * `millrace` executes it for `topics`, `produce`, `consume`, `groups`, `cluster`, `console`,
  * `mirror`, `sql` and `process run -b`.
