@@ -28,25 +28,29 @@ digests_dep = declare_dependency(
 library_headers_dep = declare_dependency(
   include_directories: include_directories('../../broker/include', '../../processors/include'))
 unit_tests = {
-  'protocol/arena': [protocol_dep],
-  'protocol/batch': [protocol_dep, dependency('liblz4')],
-  'protocol/bytes': [protocol_dep],
-  'protocol/captured': [protocol_dep],
-  'protocol/codec': [test_messages_dep],
-  'protocol/codec_types': [test_messages_dep],
-  'protocol/compress': [protocol_dep, dependency('liblz4')],
-  'protocol/crc32c': [protocol_dep],
-  'protocol/encoding': [protocol_dep],
-  'protocol/error': [protocol_dep],
-  'protocol/frame': [protocol_dep],
-  'protocol/header': [protocol_dep],
-  'protocol/murmur2': [protocol_dep],
-  'protocol/nearest': [protocol_dep],
-  'protocol/record': [protocol_dep],
-  'protocol/terminal': [protocol_dep],
-  'protocol/tree': [protocol_dep],
-  'protocol/url_passwords': [protocol_dep],
-  'protocol/uuid': [protocol_dep],
+  'protocol/base/arena': [protocol_dep],
+  'protocol/base/bytes': [protocol_dep],
+  'protocol/base/crc32c': [protocol_dep],
+  'protocol/base/murmur2': [protocol_dep],
+  'protocol/base/tree': [protocol_dep],
+  'protocol/formats/avro/avro': [protocol_dep],
+  'protocol/formats/json/json_text': [protocol_dep],
+  'protocol/formats/json/json_values': [protocol_dep],
+  'protocol/formats/protobuf/protobuf': [protocol_dep],
+  'protocol/kafka/batch': [protocol_dep, dependency('liblz4')],
+  'protocol/kafka/captured': [protocol_dep],
+  'protocol/kafka/codec': [test_messages_dep],
+  'protocol/kafka/codec_types': [test_messages_dep],
+  'protocol/kafka/compress': [protocol_dep, dependency('liblz4')],
+  'protocol/kafka/error': [protocol_dep],
+  'protocol/kafka/frame': [protocol_dep],
+  'protocol/kafka/header': [protocol_dep],
+  'protocol/kafka/record': [protocol_dep],
+  'protocol/kafka/uuid': [protocol_dep],
+  'protocol/text/encoding': [protocol_dep],
+  'protocol/text/nearest': [protocol_dep],
+  'protocol/text/terminal': [protocol_dep],
+  'protocol/text/url_passwords': [protocol_dep],
   'storage/backup': [storage_test_dep],
   'storage/backup_restore': [storage_test_dep],
   'storage/check': [storage_test_dep],
@@ -55,12 +59,12 @@ unit_tests = {
   'storage/compaction': [storage_test_dep],
   'storage/disk': [sim_dep, uring_dep, wrapped_dep],
   'storage/file_range': [storage_test_dep],
+  'storage/finalizer': [storage_test_dep],
   'storage/footer': [storage_test_dep],
   'storage/log': [storage_test_dep],
   'storage/offset_map': [storage_dep],
   'storage/producers': [storage_dep],
   'storage/retention': [storage_test_dep],
-  'storage/finalizer': [storage_test_dep],
   'storage/storage': [storage_test_dep],
   'storage/storage_faults': [storage_test_dep],
   'storage/store': [storage_dep],
@@ -74,12 +78,11 @@ unit_tests = {
   'processors/driver': [processors_dep],
   'processors/due_queue': [processors_dep],
   'processors/globals': [engine_dep],
-  'processors/restore': [engine_dep],
   'processors/growth': [engine_dep],
   'processors/input_reader': [processors_dep],
+  'processors/instances': [engine_dep],
   'processors/internal': [engine_dep],
   'processors/internal_changes': [engine_dep],
-  'processors/instances': [engine_dep],
   'processors/kv_table': [processors_dep],
   'processors/lanes': [engine_dep],
   'processors/module': [processors_dep],
@@ -88,21 +91,23 @@ unit_tests = {
   'processors/plugin': [processors_dep],
   'processors/processor_changes': [engine_dep],
   'processors/processors': [engine_dep],
-  'processors/runner_inputs': [engine_dep],
-  'processors/restarts': [processors_dep],
-  'processors/sessions': [processors_dep],
   'processors/queries': [engine_dep],
+  'processors/restarts': [processors_dep],
+  'processors/restore': [engine_dep],
   'processors/rewind': [engine_dep],
+  'processors/runner_inputs': [engine_dep],
   'processors/runs': [engine_dep],
+  'processors/sessions': [processors_dep],
   'processors/settings': [processors_dep],
+  'processors/shared': [processors_dep],
   'processors/slides': [processors_dep],
   'processors/store_read': [processors_dep],
   'processors/task': [processors_dep],
   'processors/task_checkpoint': [processors_dep],
   'processors/task_errors': [processors_dep],
   'processors/task_joins': [processors_dep],
-  'processors/task_sessions': [processors_dep],
   'processors/task_migrate': [processors_dep],
+  'processors/task_sessions': [processors_dep],
   'processors/task_tables': [processors_dep],
   'processors/task_time': [processors_dep],
   'processors/task_timers': [processors_dep],
@@ -110,30 +115,26 @@ unit_tests = {
   'processors/timers': [processors_dep],
   'processors/windows': [processors_dep],
   'processors/windows_model': [processors_dep],
-  'processors/shared': [processors_dep],
   'processors/worker_process': [processors_dep],
   'processors/worker_protocol': [processors_dep],
   'processors/worker_result': [processors_dep],
   'processors/workers': [processors_dep],
   'sql/format_records': [processors_dep],
+  'sql/group_table': [processors_dep],
   'sql/live': [processors_dep],
   'sql/live_changes': [engine_dep],
   'sql/members': [processors_dep],
   'sql/registered': [processors_dep],
   'sql/select': [processors_dep],
   'sql/select_files': [processors_dep],
-  'sql/group_table': [processors_dep],
   'sql/statement_size': [processors_dep],
   'sql/statements': [broker_dep, library_headers_dep],
-  'sql_formats/avro': [remote_dep],
-  'sql_formats/json_values': [remote_dep],
-  'sql_formats/protobuf': [remote_dep],
   'sql_formats/registry': [remote_dep],
   'broker/access_groups': [client_dep],
   'broker/access_rules': [broker_dep],
   'broker/acls': [client_dep],
-  'broker/audit': [client_dep],
   'broker/assignor': [broker_dep],
+  'broker/audit': [client_dep],
   'broker/before_login': [client_dep, heap_dep],
   'broker/certificates': [broker_dep],
   'broker/changed_texts': [broker_dep],
@@ -200,19 +201,18 @@ unit_tests = {
   'tools/copy_map': [tools_text_dep],
   'tools/history': [tools_text_dep, threads_dep],
   'tools/input': [tools_text_dep],
-  'tools/json_text': [protocol_dep],
+  'tools/latency': [tools_text_dep],
   'tools/line': [tools_text_dep],
   'tools/outbox': [protocol_dep],
   'tools/snapshot': [protocol_dep, xxhash_dep],
   'tools/table': [tools_dep],
   'tools/text': [tools_text_dep],
-  'tools/latency': [tools_text_dep],
   'tools/top': [tools_dep],
   'tools/when': [tools_text_dep],
 }
 
 # Other source files of a test.
-types = custom_target('types', input: 'protocol/types.schema', output: ['types.h', 'types.c'],
+types = custom_target('types', input: 'protocol/kafka/types.schema', output: ['types.h', 'types.c'],
   command: [python, generate, '@INPUT@', '@OUTPUT0@', '@OUTPUT1@'], depend_files: generate)
 unit_test_sources = {
   'attempt_log': attempt_log_source,
@@ -239,10 +239,11 @@ slow_tests = []
 
 subdir('processors/plugins')
 
+fs = import('fs')
 if criterion_dep.found()
   foreach path, dependencies : unit_tests
-    folder = path.split('/')[0]
-    name = path.split('/')[1]
+    folder = fs.parent(path)
+    name = fs.name(path)
     program = executable('test_' + name, folder / 'test_' + name + '.c', unit_test_sources.get(name, []),
       dependencies: dependencies + [criterion_dep], include_directories: root_include,
       # The tests themselves need no speed, and compile three times faster so.
@@ -278,10 +279,10 @@ foreach name, arguments : {'select_fuzz': ['1', '20', '20'], 'select_mutants': [
       build_by_default: false), suite: 'unit', args: arguments, timeout: 120)
 endforeach
 
-test('generate', python, args: files('protocol/test_generate.py'), suite: 'unit')
+test('generate', python, args: files('tools/generators/test_generate.py'), suite: 'unit')
 test('apis', python, args: files('broker/test_apis.py'), suite: 'unit', depends: millrace_exe,
   env: ['MILLRACE_BUILD=' + meson.project_build_root()])
 # It needs Kafka's definitions of the messages, which are no part of the source.
-test('schema', python, args: files('protocol/test_schema.py'), suite: 'long')
+test('schema', python, args: files('protocol/kafka/test_schema.py'), suite: 'long')
 test('python_check', python, args: files('tools/test_python_check.py'), suite: 'tidy',
   env: ['MILLRACE_BUILD=' + meson.project_build_root()])

@@ -4,8 +4,8 @@
 #include <errno.h>
 
 #include "protocol/formats/protobuf/protobuf.h"
+#include "tests/unit/protocol/formats/formats_test.h"
 #include "tests/unit/sql_formats/fake_registry.h"
-#include "tests/unit/sql_formats/formats_test.h"
 
 #define AVRO                                                                                       \
     "\\\"type\\\":\\\"record\\\",\\\"name\\\":\\\"R\\\",\\\"fields\\\":[{\\\"name\\\":\\\"a\\\","  \

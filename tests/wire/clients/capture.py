@@ -1,8 +1,8 @@
-"""capture.py - writes down what real clients say to a broker and hear from it: tests/unit/protocol/captured.txt.
+"""capture.py - writes down what real clients say to a broker and hear from it: tests/unit/protocol/kafka/captured.txt.
 
 Run by hand, not by the check:
 
-    KAFKA_LIBS=DIR KILL_ROUNDS=1 python3 tests/wire/clients/capture.py > tests/unit/protocol/captured.txt
+    KAFKA_LIBS=DIR KILL_ROUNDS=1 python3 tests/wire/clients/capture.py > tests/unit/protocol/kafka/captured.txt
 
 kcat, our command line, and the tests of the check in which librdkafka, Java and Python clients speak (TESTS) run
 against brokers that advertise a proxy. Of each direction, API and version two frames are kept, of different length

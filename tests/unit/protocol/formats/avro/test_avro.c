@@ -6,7 +6,7 @@
 #include "protocol/base/random.h"
 #include "protocol/formats/avro/avro_schema.h"
 #include "protocol/formats/json/json_write.h"
-#include "tests/unit/sql_formats/formats_test.h"
+#include "tests/unit/protocol/formats/formats_test.h"
 
 static struct avro_schema *parse(const char *json)
 {

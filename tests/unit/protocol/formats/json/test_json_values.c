@@ -7,7 +7,7 @@
 #include "protocol/formats/iso_time.h"
 #include "protocol/formats/json/json_read.h"
 #include "protocol/formats/json/json_write.h"
-#include "tests/unit/sql_formats/formats_test.h"
+#include "tests/unit/protocol/formats/formats_test.h"
 
 TEST(json_values, writes_the_shortest_numbers)
 {

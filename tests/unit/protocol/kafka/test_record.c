@@ -8,7 +8,7 @@
 
 #include "protocol/base/random.h"
 #include "tests/test.h"
-#include "tests/unit/protocol/golden_batches.h"
+#include "tests/unit/protocol/kafka/golden_batches.h"
 
 /* ---- varints ------------------------------------------------------------------------------- */
 

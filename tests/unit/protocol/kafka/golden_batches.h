@@ -8,8 +8,8 @@
  * Batches of librdkafka and kafka-python contain eight records with the value "value N of a golden
  * batch, of a golden batch" and one header, "trace".
  */
-#ifndef TESTS_UNIT_PROTOCOL_GOLDEN_BATCHES_H
-#define TESTS_UNIT_PROTOCOL_GOLDEN_BATCHES_H
+#ifndef TESTS_UNIT_PROTOCOL_KAFKA_GOLDEN_BATCHES_H
+#define TESTS_UNIT_PROTOCOL_KAFKA_GOLDEN_BATCHES_H
 
 #include "protocol/base/bytes.h"
 #include "tests/test.h"

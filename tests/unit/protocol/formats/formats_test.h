@@ -1,6 +1,6 @@
 /* formats_test.h - bytes from hexadecimal text and comparisons, for tests of record formats. */
-#ifndef SQL_FORMATS_FORMATS_TEST_H
-#define SQL_FORMATS_FORMATS_TEST_H
+#ifndef TESTS_UNIT_PROTOCOL_FORMATS_FORMATS_TEST_H
+#define TESTS_UNIT_PROTOCOL_FORMATS_FORMATS_TEST_H
 
 #include "protocol/base/bytes.h"
 #include "tests/test.h"

@@ -10,7 +10,7 @@
 #include "protocol/base/random.h"
 #include "protocol/kafka/record.h"
 #include "tests/test.h"
-#include "tests/unit/protocol/golden_batches.h"
+#include "tests/unit/protocol/kafka/golden_batches.h"
 
 static const int64_t now_ms = 1700000050000;
 

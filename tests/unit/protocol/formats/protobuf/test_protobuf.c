@@ -6,7 +6,7 @@
 #include "protocol/base/random.h"
 #include "protocol/formats/json/json_write.h"
 #include "protocol/formats/protobuf/protobuf_schema.h"
-#include "tests/unit/sql_formats/formats_test.h"
+#include "tests/unit/protocol/formats/formats_test.h"
 
 static struct protobuf_schema *parse(const char *text)
 {
