@@ -66,11 +66,12 @@ sim_mutants = executable('sim_mutants', 'storage/sim_mutants.c',
   dependencies: [protocol_dep, uring_dep, xxhash_dep, threads_dep], build_by_default: false)
 if criterion_dep.found()
   mutant_units = []
-  foreach unit, sources : { 'wal': ['../unit/storage/wal_test.c'],
-      'wal_damage': ['../unit/storage/wal_test.c'],
+  foreach unit, sources : { 'wal': ['../unit/storage/wal/wal_test.c'],
+      'wal_damage': ['../unit/storage/wal/wal_test.c'],
       'verify': ['../unit/storage/storage_test.c', '../unit/storage/platform_test.c'] }
     mutant_units += executable('mutant_' + unit,
-      ['../unit/storage/test_' + unit + '.c', 'storage/disabled_rule.c', sources],
+      ['../unit/storage' / (unit == 'verify' ? 'segment' : 'wal') / 'test_' + unit + '.c', 'storage/disabled_rule.c',
+      sources],
       c_args: '-DMILLRACE_MUTANTS', link_with: [sim_lib, storage_mutants_lib], include_directories: root_include,
       override_options: ['optimization=0'],
       dependencies: [protocol_dep, uring_dep, xxhash_dep, threads_dep, criterion_dep], build_by_default: false)

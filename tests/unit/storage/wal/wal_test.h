@@ -6,8 +6,8 @@
  * wal_test_open compares the replay with the model: it must have complete groups without a gap, and
  * at least everything that was promised to survive.
  */
-#ifndef TESTS_UNIT_STORAGE_WAL_TEST_H
-#define TESTS_UNIT_STORAGE_WAL_TEST_H
+#ifndef TESTS_UNIT_STORAGE_WAL_WAL_TEST_H
+#define TESTS_UNIT_STORAGE_WAL_WAL_TEST_H
 
 #include "storage/wal/wal.h"
 #include "tests/sim/machine/sim.h"

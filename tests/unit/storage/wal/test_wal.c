@@ -11,7 +11,7 @@
 #include "protocol/base/mem.h"
 #include "storage/wal/wal_format.h"
 #include "tests/test.h"
-#include "tests/unit/storage/wal_test.h"
+#include "tests/unit/storage/wal/wal_test.h"
 
 static const char file_0[] = "/wal/0000.wal";
 

@@ -1,5 +1,5 @@
 /* See wal_test.h. */
-#include "tests/unit/storage/wal_test.h"
+#include "tests/unit/storage/wal/wal_test.h"
 
 #include <criterion/criterion.h>
 #include <errno.h>
