@@ -17,7 +17,7 @@
 #include "processors/isolation/declarations.h"
 #include "processors/isolation/query_message.h"
 #include "processors/plugin/module.h"
-#include "tests/unit/processors/task_pair.h"
+#include "tests/unit/processors/isolation/task_pair.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

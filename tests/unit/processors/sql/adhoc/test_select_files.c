@@ -1,0 +1,143 @@
+/* Queries over files of the user: csv('path') and json_lines('path'). */
+#include <fcntl.h>
+#include <unistd.h>
+
+#include "protocol/base/mem.h"
+#include "tests/test.h"
+#include "tests/unit/processors/sql/sql_test.h"
+
+struct example {
+    const char *text, *query, *rows; /* $ in the query is the path */
+    size_t len;                      /* of a text with zero bytes; otherwise 0 */
+};
+
+/* Return a query or a result with `by` in place of each `$`. */
+static char *with_path(const char *text, const char *by)
+{
+    struct out out = { 0 };
+    for (; *text; text++) {
+        if (*text == '$')
+            out_text(&out, by);
+        else
+            out_bytes(&out, text, 1);
+    }
+    char *result = mem_strndup((const char *)out.data, out.len);
+    out_done(&out);
+    return result;
+}
+
+static void check_rows(const struct sql_topics *topics, const struct example *example,
+    const char *path, enum sql_engine engine)
+{
+    char *query = with_path(example->query, path), *expected = with_path(example->rows, path);
+    char *rows = sql_test_select(topics, query, engine, 0);
+    cr_expect_str_eq(rows, expected, "engine %d, %.200s\n%s", engine, example->text, rows);
+    mem_free(rows);
+    mem_free(expected);
+    mem_free(query);
+}
+
+/* Run each query by both engines over a file with the text. */
+static void check_examples(const struct example *examples, size_t count)
+{
+    char path[] = "/tmp/select_files_XXXXXX";
+    struct sql_topics topics;
+    sql_topics_init(&topics);
+    int fd = mkstemp(path);
+    cr_assert(fd >= 0);
+    for (size_t i = 0; i < count; i++) {
+        size_t len = examples[i].len ? examples[i].len : strlen(examples[i].text);
+        cr_assert_eq(ftruncate(fd, 0), 0);
+        cr_assert_eq(pwrite(fd, examples[i].text, len, 0), (ssize_t)len);
+        check_rows(&topics, &examples[i], path, ENGINE_SCAN);
+        check_rows(&topics, &examples[i], path, ENGINE_SQLITE);
+    }
+    (void)close(fd);
+    (void)unlink(path);
+    sql_topics_done(&topics);
+}
+#define CHECK_EXAMPLES(examples) check_examples((examples), ARRAY_COUNT(examples))
+
+TEST(select_files, reads_csv_as_people_save_it)
+{
+    static const char plain[] = "name,n\nAnn,1\nBob,2\n",
+                      all[] = "SELECT name, n + 1 FROM csv('$')", rows[] = "Ann|2\nBob|3\n";
+    static const char utf16[] = "\xff\xfen\0a\0m\0e\0;\0n\0\r\0\n\0\xc4\0;\0001\0";
+    static const struct example examples[] = {
+        { plain, all, rows },
+        { "\xef\xbb\xbfname;n\r\nAnn;1\r\n\r\n;\r\nBob;2", all, rows },
+        { "name\tn\rAnn\t1\rBob\t2\r", all, rows },
+        { "sep=|\n\"name\"| n \n\"Ann\"|1|\nBob|\"2\"\n\n", all, rows },
+        { utf16, all, "\xc3\x84|2\n", sizeof(utf16) - 1 },
+        { "a,b\n\"x, \"\"y\"\"\nz\",\n\"\",5\"\n", "SELECT a, b, _offset FROM csv('$')",
+            "x, \"y\"\nz|NULL|2\n|5\"|4\n" },
+        { "1,2.5\n3,\n", "SELECT SUM(column1), MAX(column2) FROM csv('$')", "4|2.5\n" },
+        { "a,a,,\n1,2,3,4\n", "SELECT a, a_2, column3, column4 FROM csv('$')", "1|2|3|4\n" },
+        { "People;;\nname;n;\nAnn;1;\n", "SELECT * FROM csv('$')", "Ann|1\n" },
+        { "a\n1\n", "SELECT COUNT(*) FROM csv('$')", "1\n" },
+    };
+    CHECK_EXAMPLES(examples);
+}
+
+/* Quotes and line ends at the borders of blocks are as good as others. */
+TEST(select_files, reads_blocks)
+{
+    enum { ROWS = 30000 };
+    struct out text = { 0 };
+    out_text(&text, "\na,b\r\n");
+    for (int i = 0; i < ROWS; i++)
+        out_printf(&text, "%d,\"%.*s\r\n\"\"%d\"\"\"\r\n", i, i % 11, "abcdefghijk", i);
+    *out_add(&text, 1) = '\0';
+    const struct example examples[] = {
+        { (const char *)text.data,
+            "SELECT COUNT(*), SUM(a), COUNT(DISTINCT b), SUM(LENGTH(b)), MAX(_offset), "
+            "COUNT(*) FILTER (WHERE _offset = 2 * a + 3) FROM csv('$')",
+            "30000|449985000|30000|408878|60001|30000\n" },
+    };
+    CHECK_EXAMPLES(examples);
+    out_done(&text);
+}
+
+TEST(select_files, finds_types_in_all_rows)
+{
+    static const struct example examples[] = {
+        { "a,b,c,d,e,f\n1,1,007,TRUE,2026-01-31,12345678901234567890\n2,1.5,8,false,,1\n",
+            "SELECT a / 2, b / 2, c || '', NOT d, EXTRACT(MONTH FROM e), f || '' FROM csv('$')",
+            "0|0.5|007|false|1|12345678901234567890\n1|0.75|8|true|NULL|1\n" },
+        { "a\n1\n2\nx\n", "SELECT a || '!' FROM csv('$') WHERE a = '2'", "2!\n" },
+        { "{\"a\":1,\"b\":{\"c\":\"x\"}}\n\n{\"a\":2.5}\r\n",
+            "SELECT a * 2, b.c FROM json_lines('$')", "2.0|x\n5.0|NULL\n" },
+    };
+    CHECK_EXAMPLES(examples);
+}
+
+TEST(select_files, names_the_place_of_a_mistake)
+{
+    static const struct example examples[] = {
+        { "a,b\n1,2\n\n1,2,3\n", "SELECT * FROM csv('$')",
+            "error: $, line 4: the row has more cells than the 2 of the first row: '3'" },
+        { "a\n1\n\"x\n2\n", "SELECT * FROM csv('$')",
+            "error: $, line 3: a closing quote is missing" },
+        { "a\n\"x\"y\n", "SELECT * FROM csv('$')",
+            "error: $, line 2: a cell has text after its closing quote" },
+        { "a\nx\xe4\n", "SELECT * FROM csv('$')",
+            "error: $, line 2: the text is not valid UTF-8: save the file as UTF-8" },
+        { "{\"a\":1}\n[\n", "SELECT * FROM json_lines('$')",
+            "error: $, line 2: this is no JSON object; each line must have a whole one" },
+        { "\n", "SELECT * FROM csv('$')", "error: $ has no rows" },
+        { "", "SELECT * FROM csv('$/x')", "error: can't read $/x: Not a directory" },
+        { "", "SELECT * FROM csv('/tmp')", "error: can't read /tmp: Is a directory" },
+    };
+    CHECK_EXAMPLES(examples);
+}
+
+TEST(select_files, reads_none_without_permission)
+{
+    struct sql_topics topics;
+    sql_topics_init(&topics);
+    topics.source.reads_files = false;
+    char *rows = sql_test_select(&topics, "SELECT * FROM csv('/etc/hostname')", ENGINE_ANY, 0);
+    cr_expect_str_eq(rows, "error: this query may not read files", "%s", rows);
+    mem_free(rows);
+    sql_topics_done(&topics);
+}
