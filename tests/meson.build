@@ -8,7 +8,7 @@ memory_broker_lib = static_library('memory_broker', 'memory_broker.c', include_d
   build_by_default: false)
 subdir('sim')
 subdir('unit')
-subdir('unit/library')
+subdir('unit/broker/library')
 subdir('fuzz')
 subdir('wire')
 subdir('bench')

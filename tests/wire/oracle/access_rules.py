@@ -1,4 +1,4 @@
-"""access_rules.py - compare tests/unit/broker/access_rules.tsv with Apache Kafka's StandardAuthorizer.
+"""access_rules.py - compare tests/unit/broker/authorization/access_rules.tsv with Apache Kafka's StandardAuthorizer.
 
 Run it by hand after adding rows: KAFKA_LIBS=DIR python3 tests/wire/oracle/access_rules.py
 README.md describes DIR. The output has the rows on which Kafka differs; the exit code is 1 if there are any.
@@ -12,7 +12,7 @@ import subprocess
 import sys
 
 HERE = pathlib.Path(__file__).resolve().parent
-TABLE = HERE.parents[1] / "unit" / "broker" / "access_rules.tsv"
+TABLE = HERE.parents[1] / "unit" / "broker" / "authorization" / "access_rules.tsv"
 OPERATIONS = ["ALL", "READ", "WRITE", "CREATE", "DELETE", "ALTER", "DESCRIBE", "DESCRIBE_CONFIGS", "ALTER_CONFIGS"]
 NAMES = ["a", "ab", "abc", "b", "ba", "h", "hardcode"]
 USERS = ["ada", "bob"]

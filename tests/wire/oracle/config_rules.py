@@ -1,4 +1,4 @@
-"""config_rules.py - compare tests/unit/broker/config_rules.tsv with Apache Kafka.
+"""config_rules.py - compare tests/unit/broker/config/config_rules.tsv with Apache Kafka.
 
 Run it by hand after adding rows: KAFKA_LIBS=DIR python3 tests/wire/oracle/config_rules.py
 README.md describes DIR. The output has the rows on which Kafka differs; the exit code is 1 if there are any.
@@ -10,7 +10,7 @@ import subprocess
 import sys
 
 HERE = pathlib.Path(__file__).resolve().parent
-TABLE = HERE.parents[1] / "unit" / "broker" / "config_rules.tsv"
+TABLE = HERE.parents[1] / "unit" / "broker" / "config" / "config_rules.tsv"
 
 
 def ask(settings: list[str], libs: str) -> list[str]:

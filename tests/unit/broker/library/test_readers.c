@@ -3,7 +3,7 @@
 #include <poll.h>
 #include <unistd.h>
 
-#include "tests/unit/library/library_test.h"
+#include "tests/unit/broker/library/library_test.h"
 
 /* Each call returns when the broker has nothing left to do. Positions are kept for an hour. */
 static const char *const manual[] = { "log.dirs=:memory:", "clock=manual",

@@ -7,8 +7,8 @@
 #include "protocol/kafka/error.h"
 #include "protocol/kafka/messages.h"
 #include "tests/test.h"
+#include "tests/unit/broker/authentication/token_test.h"
 #include "tests/unit/broker/client_test.h"
-#include "tests/unit/broker/token_test.h"
 
 enum { SECOND = 1000 };
 

@@ -1,6 +1,6 @@
 /* quota_test.h - sets quotas of a broker in memory, for unit tests. */
-#ifndef TESTS_UNIT_BROKER_QUOTA_TEST_H
-#define TESTS_UNIT_BROKER_QUOTA_TEST_H
+#ifndef TESTS_UNIT_BROKER_QUOTAS_QUOTA_TEST_H
+#define TESTS_UNIT_BROKER_QUOTAS_QUOTA_TEST_H
 
 #include "broker/quotas/quota.h"
 #include "protocol/kafka/messages.h"

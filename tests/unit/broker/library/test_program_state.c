@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "protocol/base/mem.h"
-#include "tests/unit/library/library_test.h"
+#include "tests/unit/broker/library/library_test.h"
 
 static void send_and_read(millrace_broker *broker, const char *topic)
 {

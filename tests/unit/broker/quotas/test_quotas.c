@@ -2,7 +2,7 @@
 #include <math.h>
 
 #include "protocol/kafka/error.h"
-#include "tests/unit/broker/quota_test.h"
+#include "tests/unit/broker/quotas/quota_test.h"
 
 enum { TEXT_SIZE = 2000 };
 

@@ -11,12 +11,12 @@ import pathlib
 import subprocess
 import sys
 
-ROOT = pathlib.Path(__file__).resolve().parents[3]
+ROOT = pathlib.Path(__file__).resolve().parents[4]
 BUILD = pathlib.Path(os.environ.get('MILLRACE_BUILD', ROOT / 'build'))
 PAGE = ROOT / 'broker' / 'APIS.md'
 HEAD = """# The APIs of Kafka 4.3, as offered here
 
-Written by `tests/unit/broker/test_apis.py --write` from the rows of `broker/request/api.c`; a test compares the page
+Written by `tests/unit/broker/request/test_apis.py --write` from the rows of `broker/request/api.c`; a test compares the page
 with them, and them with the response to ApiVersions. A request outside of the versions served closes the
 connection, as in Kafka.
 APIs between brokers and controllers are not listed.

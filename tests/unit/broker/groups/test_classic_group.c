@@ -4,7 +4,7 @@
  * classic_group.h names the KIPs that specify the expected behaviour.
  */
 #include "tests/test.h"
-#include "tests/unit/broker/group_world.h"
+#include "tests/unit/broker/groups/group_world.h"
 
 #include <stdio.h>
 #include <string.h>

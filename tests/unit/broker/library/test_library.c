@@ -12,7 +12,7 @@
 
 #include "protocol/base/mem.h"
 #include "protocol/base/murmur2.h"
-#include "tests/unit/library/library_test.h"
+#include "tests/unit/broker/library/library_test.h"
 
 /* ---- write and read -------------------------------------------------------------------------- */
 

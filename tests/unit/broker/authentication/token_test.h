@@ -1,6 +1,6 @@
 /* token_test.h - makes keys, their JWKS and signed tokens for tests of OAUTHBEARER. */
-#ifndef TESTS_UNIT_BROKER_TOKEN_TEST_H
-#define TESTS_UNIT_BROKER_TOKEN_TEST_H
+#ifndef TESTS_UNIT_BROKER_AUTHENTICATION_TOKEN_TEST_H
+#define TESTS_UNIT_BROKER_AUTHENTICATION_TOKEN_TEST_H
 
 #include <openssl/evp.h>
 

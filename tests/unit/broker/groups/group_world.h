@@ -3,8 +3,8 @@
  * line of text that begins with the time in milliseconds. Used by test_classic_group.c and
  * test_group_story.c. After each event the group's invariants are checked.
  */
-#ifndef TESTS_UNIT_BROKER_GROUP_WORLD_H
-#define TESTS_UNIT_BROKER_GROUP_WORLD_H
+#ifndef TESTS_UNIT_BROKER_GROUPS_GROUP_WORLD_H
+#define TESTS_UNIT_BROKER_GROUPS_GROUP_WORLD_H
 
 #include "broker/groups/classic_group.h"
 

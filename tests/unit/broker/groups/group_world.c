@@ -1,5 +1,5 @@
 /* See group_world.h. */
-#include "tests/unit/broker/group_world.h"
+#include "tests/unit/broker/groups/group_world.h"
 
 #include <stdio.h>
 #include <string.h>

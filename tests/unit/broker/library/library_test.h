@@ -1,6 +1,6 @@
 /* library_test.h - calls of millrace/millrace.h that must succeed. */
-#ifndef TESTS_LIBRARY_TEST_H
-#define TESTS_LIBRARY_TEST_H
+#ifndef TESTS_UNIT_BROKER_LIBRARY_LIBRARY_TEST_H
+#define TESTS_UNIT_BROKER_LIBRARY_LIBRARY_TEST_H
 
 #include <millrace/millrace.h>
 

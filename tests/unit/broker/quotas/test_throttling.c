@@ -2,7 +2,7 @@
 #include "broker/quotas/quotas.h"
 #include "broker/request/connection.h"
 #include "protocol/kafka/error.h"
-#include "tests/unit/broker/quota_test.h"
+#include "tests/unit/broker/quotas/quota_test.h"
 
 enum { TEN_KIB = 10240 };
 

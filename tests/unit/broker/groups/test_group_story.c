@@ -17,7 +17,7 @@
  * N is a generation.
  */
 #include "tests/test.h"
-#include "tests/unit/broker/group_world.h"
+#include "tests/unit/broker/groups/group_world.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -13,7 +13,7 @@
 #include "protocol/base/mem.h"
 #include "protocol/base/random.h"
 #include "tests/test.h"
-#include "tests/unit/broker/token_test.h"
+#include "tests/unit/broker/authentication/token_test.h"
 
 #define NOW_S  2000000000
 #define CLAIMS "\"sub\":\"ada\",\"iat\":1999999000,\"exp\":2000001000"

@@ -1,5 +1,5 @@
 /* See token_test.h. */
-#include "tests/unit/broker/token_test.h"
+#include "tests/unit/broker/authentication/token_test.h"
 
 #include <openssl/bn.h>
 #include <openssl/core_names.h>
