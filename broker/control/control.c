@@ -26,7 +26,7 @@ enum {
 };
 
 struct client {
-    struct http_client http;
+    struct http_connection http;
     struct control_request request;
     char path[PATH_MAX_LEN];
     json_t *json;
@@ -35,7 +35,7 @@ struct client {
 
 /* ---- response ---- */
 
-static void client_done(struct http_client *http)
+static void client_done(struct http_connection *http)
 {
     json_decref(container_of(http, struct client, http)->json);
 }
@@ -79,14 +79,14 @@ static void request_respond_text(struct control_request *request, int status, st
     http_server_respond(&client->http, status, "application/json", body);
 }
 
-static void client_gone(struct http_client *http)
+static void client_gone(struct http_connection *http)
 {
     struct control_request *request = &container_of(http, struct client, http)->request;
     if (request->gone)
         request->gone(request);
 }
 
-static void client_refuse(struct http_client *http, int status, const char *text)
+static void client_refuse(struct http_connection *http, int status, const char *text)
 {
     client_respond(container_of(http, struct client, http), status, control_error("%s", text));
 }
@@ -150,7 +150,7 @@ static uid_t find_user(const struct client *client)
     return peer.uid;
 }
 
-static void client_handle(struct http_client *http)
+static void client_handle(struct http_connection *http)
 {
     struct client *client = container_of(http, struct client, http);
     json_error_t problem;

@@ -12,14 +12,14 @@
 
 /* ---- response ---- */
 
-static void respond_text(struct http_client *client, int status, const char *text)
+static void respond_text(struct http_connection *client, int status, const char *text)
 {
     struct out body = { 0 };
     out_printf(&body, "%s\n", text);
     http_server_respond(client, status, "text/plain; charset=utf-8", &body);
 }
 
-static void send_metrics(struct http_client *client)
+static void send_metrics(struct http_connection *client)
 {
     static const char open_metrics[] = "application/openmetrics-text";
     const struct metrics_listener *listener =
@@ -36,7 +36,7 @@ static void send_metrics(struct http_client *client)
         &text.out);
 }
 
-static void handle(struct http_client *client)
+static void handle(struct http_connection *client)
 {
     const uint8_t *query = memchr(client->url.data, '?', client->url.len);
     size_t len = query ? (size_t)(query - client->url.data) : client->url.len;
@@ -66,7 +66,7 @@ static int listen_at(struct metrics_listener *listener, const char *host, int32_
 void metrics_listener_open(struct metrics_listener *listener, const struct metrics_source *source,
     const char *address, struct platform *platform, uv_loop_t *loop)
 {
-    static const struct http_service service = { .client_size = sizeof(struct http_client),
+    static const struct http_service service = { .client_size = sizeof(struct http_connection),
         .clients_max = METRICS_CLIENTS_MAX,
         .request_max = METRICS_REQUEST_MAX,
         .body_max = METRICS_REQUEST_MAX,

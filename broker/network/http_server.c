@@ -15,7 +15,7 @@ enum { READ_SIZE = 16 * 1024 };
 
 /* ---- close and free ---- */
 
-static void client_free(struct http_client *client)
+static void client_free(struct http_connection *client)
 {
     struct http_server *server = client->server;
     list_remove(&client->link);
@@ -32,7 +32,7 @@ static void client_free(struct http_client *client)
 
 static void end_client(void *context)
 {
-    struct http_client *client = context;
+    struct http_connection *client = context;
     client->closed = true;
     if (!client->handling)
         client_free(client);
@@ -45,7 +45,7 @@ static void client_closed(uv_handle_t *handle)
 
 static void client_close(void *context)
 {
-    struct http_client *client = context;
+    struct http_connection *client = context;
     if (client->closing)
         return;
     client->closing = true;
@@ -57,10 +57,10 @@ static void client_close(void *context)
 
 static void client_timeout(struct timer *timer)
 {
-    client_close(container_of(timer, struct http_client, timer));
+    client_close(container_of(timer, struct http_connection, timer));
 }
 
-static void client_set_timeout(struct http_client *client)
+static void client_set_timeout(struct http_connection *client)
 {
     const struct http_server *server = client->server;
     timer_set(server->platform->timers, &client->timer,
@@ -90,7 +90,7 @@ static void client_written(uv_write_t *write, int status)
     (void)scope_call(client_close, write->data);
 }
 
-static void client_send(struct http_client *client)
+static void client_send(struct http_connection *client)
 {
     const struct out *head = &client->response_head, *body = &client->response_body;
     const uv_buf_t parts[] = { uv_buf_init((char *)head->data, (unsigned)head->len),
@@ -101,7 +101,8 @@ static void client_send(struct http_client *client)
         client_close(client);
 }
 
-void http_server_respond(struct http_client *client, int status, const char *type, struct out *body)
+void http_server_respond(
+    struct http_connection *client, int status, const char *type, struct out *body)
 {
     client->handling = false;
     client->answered = true;
@@ -120,14 +121,14 @@ void http_server_respond(struct http_client *client, int status, const char *typ
 
 static int on_url(http_parser *parser, const char *at, size_t len)
 {
-    struct http_client *client = parser->data;
+    struct http_connection *client = parser->data;
     out_bytes(&client->url, at, len);
     return 0;
 }
 
 static int on_field(http_parser *parser, const char *at, size_t len)
 {
-    struct http_client *client = parser->data;
+    struct http_connection *client = parser->data;
     if (client->in_value)
         client->field_len = 0;
     client->in_value = false;
@@ -139,7 +140,7 @@ static int on_field(http_parser *parser, const char *at, size_t len)
 static int on_value(http_parser *parser, const char *at, size_t len)
 {
     static const char accept[] = "accept";
-    struct http_client *client = parser->data;
+    struct http_connection *client = parser->data;
     client->in_value = true;
     if (client->field_len == sizeof(accept) - 1 &&
         c_strncasecmp(client->field, accept, client->field_len) == 0)
@@ -149,7 +150,7 @@ static int on_value(http_parser *parser, const char *at, size_t len)
 
 static int on_body(http_parser *parser, const char *at, size_t len)
 {
-    struct http_client *client = parser->data;
+    struct http_connection *client = parser->data;
     if (client->body.len + len > client->server->service->body_max)
         return 1;
     out_bytes(&client->body, at, len);
@@ -158,7 +159,7 @@ static int on_body(http_parser *parser, const char *at, size_t len)
 
 static int on_complete(http_parser *parser)
 {
-    struct http_client *client = parser->data;
+    struct http_connection *client = parser->data;
     http_parser_pause(parser, 1); /* ignore further input: a connection has one request */
     client->handling = true;
     timer_cancel(client->server->platform->timers, &client->timer);
@@ -166,7 +167,7 @@ static int on_complete(http_parser *parser)
     return 0;
 }
 
-static void client_parse(struct http_client *client, const char *data, size_t len)
+static void client_parse(struct http_connection *client, const char *data, size_t len)
 {
     static const http_parser_settings settings = { .on_url = on_url,
         .on_header_field = on_field,
@@ -197,7 +198,7 @@ static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
 }
 
 struct input {
-    struct http_client *client;
+    struct http_connection *client;
     ssize_t len; /* or an error */
     char *data;
 };
@@ -205,7 +206,7 @@ struct input {
 static void handle_input(void *context)
 {
     const struct input *input = context;
-    struct http_client *client = input->client;
+    struct http_connection *client = input->client;
     if (input->len < 0)
         client_close(client);
     else if (input->len > 0 && !client->answered && !client->handling)
@@ -233,7 +234,7 @@ static void open_socket(
 static void accept_client(void *context)
 {
     struct http_server *server = context;
-    struct http_client *client = mem_zalloc(1, server->service->client_size);
+    struct http_connection *client = mem_zalloc(1, server->service->client_size);
     client->server = server;
     client->timer.fire = client_timeout;
     http_parser_init(&client->parser, HTTP_REQUEST);
@@ -280,5 +281,5 @@ void http_server_close(struct http_server *server)
     server->opened = false;
     uv_close(&server->socket.handle, NULL); /* libuv removes the file of a pipe */
     list_foreach_safe (node, following, &server->clients)
-        client_close(list_entry(node, struct http_client, link));
+        client_close(list_entry(node, struct http_connection, link));
 }

@@ -24,7 +24,7 @@ union http_socket {
     uv_tcp_t tcp;
 };
 
-struct http_client {
+struct http_connection {
     struct list link; /* in server->clients */
     struct http_server *server;
     union http_socket socket;
@@ -42,19 +42,19 @@ struct http_client {
 };
 
 struct http_service {
-    size_t client_size; /* of a struct that begins with struct http_client */
+    size_t client_size; /* of a struct that begins with struct http_connection */
     size_t clients_max, request_max, body_max;
     int64_t timeout_ms;
     /* Handle a request, whose url, accept and body are complete. Calls http_server_respond exactly
      * once, immediately or later, also if the client has disconnected. */
-    void (*handle)(struct http_client *client);
+    void (*handle)(struct http_connection *client);
     /* The client has disconnected, and its response is not wanted any more. `handle` still calls
      * http_server_respond. May be NULL. */
-    void (*gone)(struct http_client *client);
+    void (*gone)(struct http_connection *client);
     /* Send a response with an error message. */
-    void (*refuse)(struct http_client *client, int status, const char *text);
-    /* Free the members after struct http_client. May be NULL. */
-    void (*done)(struct http_client *client);
+    void (*refuse)(struct http_connection *client, int status, const char *text);
+    /* Free the members after struct http_connection. May be NULL. */
+    void (*done)(struct http_connection *client);
 };
 
 /* A zeroed struct is closed. */
@@ -74,7 +74,7 @@ void http_server_open(struct http_server *server, const struct http_service *ser
 int http_server_listen(struct http_server *server) MUST_CHECK;
 /* Send the response to a request. Takes over the memory of `body`. The client may be freed. */
 void http_server_respond(
-    struct http_client *client, int status, const char *type, struct out *body);
+    struct http_connection *client, int status, const char *type, struct out *body);
 /* Close the socket and all connections. The event loop frees their memory later. */
 void http_server_close(struct http_server *server);
 

@@ -221,8 +221,8 @@ static int16_t produce_code_of(enum batch_outcome outcome)
     return KAFKA_ERROR_INVALID_RECORD;
 }
 
-static struct bytes produce_record_error_text(
-    struct request *request, const struct produce_part *part, const struct record_error *error)
+static struct bytes produce_record_error_text(struct request *request,
+    const struct produce_part *part, const struct batch_record_error *error)
 {
     const struct topic *topic = storage_topic_by_id(request->broker->storage, &part->topic_id);
     switch (error->fault) {

@@ -24,9 +24,9 @@ struct preparation {
     bool segment_full; /* the batch is valid, but larger than segment_bytes_max */
     int error;         /* result of rewriting the batch: 0, -ENOMEM or -E2BIG */
     enum batch_outcome outcome;
-    struct batch_view view;      /* the parsed batch, if `data` has a complete one */
-    struct bytes batch;          /* the bytes to append to the log; null after an error */
-    struct record_error *errors; /* the invalid records, or NULL */
+    struct batch_view view;            /* the parsed batch, if `data` has a complete one */
+    struct bytes batch;                /* the bytes to append to the log; null after an error */
+    struct batch_record_error *errors; /* the invalid records, or NULL */
     uint32_t error_count;
     struct out rebuilt; /* owns the memory of `batch` if the batch was rewritten */
 };

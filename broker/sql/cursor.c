@@ -10,7 +10,7 @@
 #include "protocol/formats/json/json.h"
 #include "protocol/text/c_locale.h"
 
-static void free_cursor(struct cursor *cursor)
+static void free_cursor(struct sql_cursor *cursor)
 {
     struct sql_service *service = cursor->service;
     timer_cancel(service->broker->platform->timers, &cursor->timer);
@@ -25,7 +25,7 @@ static void free_cursor(struct cursor *cursor)
     mem_free(cursor);
 }
 
-static void set_timer(struct cursor *cursor, int64_t ms)
+static void set_timer(struct sql_cursor *cursor, int64_t ms)
 {
     const struct platform *platform = cursor->service->broker->platform;
     timer_set(platform->timers, &cursor->timer,
@@ -34,7 +34,7 @@ static void set_timer(struct cursor *cursor, int64_t ms)
 
 /* ---- responses ------------------------------------------------------------------------------- */
 
-static void respond_with_page(struct cursor *cursor, struct sql_call *call)
+static void respond_with_page(struct sql_cursor *cursor, struct sql_call *call)
 {
     struct out body = { 0 };
     uint64_t skipped = atomic_load(&cursor->run.misfits);
@@ -56,7 +56,7 @@ static void respond_with_page(struct cursor *cursor, struct sql_call *call)
     call->done(call, 200, &body);
 }
 
-static void respond_with_error(const struct cursor *cursor, struct sql_call *call)
+static void respond_with_error(const struct sql_cursor *cursor, struct sql_call *call)
 {
     if (*cursor->error.text)
         sql_call_refuse(call, 400, &cursor->error);
@@ -71,7 +71,7 @@ static void respond_with_error(const struct cursor *cursor, struct sql_call *cal
 }
 
 /* Respond to the call that waits, and let the cursor wait for the next one. */
-static void respond(struct cursor *cursor)
+static void respond(struct sql_cursor *cursor)
 {
     struct sql_call *call = cursor->call;
     cursor->call = NULL;
@@ -86,7 +86,7 @@ static void respond(struct cursor *cursor)
 }
 
 /* Respond with no rows, or with the error of the query that should write them. */
-static void respond_without_rows(struct cursor *cursor)
+static void respond_without_rows(struct sql_cursor *cursor)
 {
     const char *error = sql_follow_error(cursor->service, cursor->follow);
     cursor->row_count = 0;
@@ -97,7 +97,7 @@ static void respond_without_rows(struct cursor *cursor)
 }
 
 /* Wait for new rows: sql_cursors_turn continues. */
-static void wait_for_rows(struct cursor *cursor)
+static void wait_for_rows(struct sql_cursor *cursor)
 {
     if (cursor->service->manual)
         respond_without_rows(cursor);
@@ -109,7 +109,7 @@ static void wait_for_rows(struct cursor *cursor)
 
 static void page_done(struct work_job *job)
 {
-    struct cursor *cursor = container_of(job, struct cursor, job);
+    struct sql_cursor *cursor = container_of(job, struct sql_cursor, job);
     const struct platform *platform = cursor->service->broker->platform;
     cursor->running = false;
     if (cursor->follow && cursor->status > 0 && !cursor->row_count && !cursor->closed) {
@@ -122,7 +122,7 @@ static void page_done(struct work_job *job)
     respond(cursor);
 }
 
-static void start_page(struct cursor *cursor)
+static void start_page(struct sql_cursor *cursor)
 {
     cursor->running = true;
     cursor->started_ns = clock_monotonic_ns(cursor->service->broker->platform->clock);
@@ -131,7 +131,7 @@ static void start_page(struct cursor *cursor)
     work_submit(cursor->worker, &cursor->job);
 }
 
-static void take_call(struct cursor *cursor, struct sql_call *call)
+static void take_call(struct sql_cursor *cursor, struct sql_call *call)
 {
     cursor->call = call;
     cursor->as_text = call->as_text;
@@ -147,7 +147,7 @@ static void take_call(struct cursor *cursor, struct sql_call *call)
 /* The time of a running page, of the wait for new rows, or of the lease has ended. */
 static void time_over(struct timer *timer)
 {
-    struct cursor *cursor = container_of(timer, struct cursor, timer);
+    struct sql_cursor *cursor = container_of(timer, struct sql_cursor, timer);
     if (cursor->running) {
         cursor->timed_out = true;
         atomic_store(&cursor->run.cancelled, true);
@@ -161,7 +161,7 @@ static void time_over(struct timer *timer)
 void sql_cursors_turn(struct sql_service *service)
 {
     list_foreach (node, &service->cursors) {
-        struct cursor *cursor = list_entry(node, struct cursor, link);
+        struct sql_cursor *cursor = list_entry(node, struct sql_cursor, link);
         if (cursor->follow && cursor->call && !cursor->running &&
             sql_follow_ready(service, cursor->follow))
             start_page(cursor);
@@ -172,7 +172,7 @@ void sql_cursors_turn(struct sql_service *service)
 
 /* Return a cursor with a thread; or NULL after responding with an error. Takes over
  * `declarations`. */
-static struct cursor *create_cursor(
+static struct sql_cursor *create_cursor(
     struct sql_service *service, struct sql_call *call, struct out *declarations)
 {
     struct out taken = *declarations;
@@ -189,7 +189,7 @@ static struct cursor *create_cursor(
         out_done(&taken);
         return NULL;
     }
-    struct cursor *cursor = mem_zalloc(1, sizeof(*cursor));
+    struct sql_cursor *cursor = mem_zalloc(1, sizeof(*cursor));
     cursor->service = service;
     cursor->worker = worker;
     cursor->id = ++service->last_id;
@@ -210,7 +210,7 @@ static struct cursor *create_cursor(
     return cursor;
 }
 
-static void close_cursor(struct cursor *cursor)
+static void close_cursor(struct sql_cursor *cursor)
 {
     cursor->closed = true;
     atomic_store(&cursor->run.cancelled, true);
@@ -226,7 +226,7 @@ static void close_cursor(struct cursor *cursor)
 void sql_cursor_open(struct sql_service *service, struct sql_call *call, struct bytes select,
     struct out *declarations)
 {
-    struct cursor *cursor = create_cursor(service, call, declarations);
+    struct sql_cursor *cursor = create_cursor(service, call, declarations);
     if (!cursor)
         return;
     cursor->select = mem_strndup((const char *)select.data, select.len);
@@ -237,7 +237,7 @@ void sql_cursor_open(struct sql_service *service, struct sql_call *call, struct 
 void sql_cursor_follow(struct sql_service *service, struct sql_call *call, struct follow *follow,
     struct out *declarations)
 {
-    struct cursor *cursor = create_cursor(service, call, declarations);
+    struct sql_cursor *cursor = create_cursor(service, call, declarations);
     if (!cursor) {
         sql_follow_close(service, follow);
         return;
@@ -253,10 +253,10 @@ void sql_cursor_follow(struct sql_service *service, struct sql_call *call, struc
     close_cursor(cursor);
 }
 
-static struct cursor *find_cursor(const struct sql_service *service, uint64_t id)
+static struct sql_cursor *find_cursor(const struct sql_service *service, uint64_t id)
 {
     list_foreach (node, &service->cursors) {
-        struct cursor *cursor = list_entry(node, struct cursor, link);
+        struct sql_cursor *cursor = list_entry(node, struct sql_cursor, link);
         if (cursor->id == id && !cursor->closed)
             return cursor;
     }
@@ -265,7 +265,7 @@ static struct cursor *find_cursor(const struct sql_service *service, uint64_t id
 
 void sql_service_next(struct sql_service *service, uint64_t id, struct sql_call *call)
 {
-    struct cursor *cursor = find_cursor(service, id);
+    struct sql_cursor *cursor = find_cursor(service, id);
     if (cursor && !cursor->call)
         take_call(cursor, call);
     else if (cursor)
@@ -277,7 +277,7 @@ void sql_service_next(struct sql_service *service, uint64_t id, struct sql_call 
 
 bool sql_service_cancel(struct sql_service *service, uint64_t id)
 {
-    struct cursor *cursor = find_cursor(service, id);
+    struct sql_cursor *cursor = find_cursor(service, id);
     if (cursor)
         close_cursor(cursor);
     return cursor;
@@ -287,7 +287,7 @@ void sql_service_gone(struct sql_service *service, struct sql_call *call)
 {
     call->gone = true; /* its query may have no cursor yet */
     list_foreach_safe (node, next, &service->cursors) {
-        struct cursor *cursor = list_entry(node, struct cursor, link);
+        struct sql_cursor *cursor = list_entry(node, struct sql_cursor, link);
         if (cursor->call == call && !cursor->closed)
             close_cursor(cursor);
     }
@@ -297,5 +297,5 @@ void sql_service_gone(struct sql_service *service, struct sql_call *call)
 void sql_cursors_stop(struct sql_service *service)
 {
     list_foreach_safe (node, next, &service->cursors)
-        close_cursor(list_entry(node, struct cursor, link));
+        close_cursor(list_entry(node, struct sql_cursor, link));
 }

@@ -10,7 +10,7 @@
 #include "broker/sql/follow.h"
 #include "processors/sql/adhoc/run.h"
 
-struct cursor {
+struct sql_cursor {
     struct list link;
     struct sql_service *service;
     uint64_t id;
@@ -50,6 +50,6 @@ void cursor_compute_page(struct work_job *job);
 /* Add a row to the page. Returns false if the page is full. */
 bool cursor_add_row(void *context, const struct sql_value *values);
 /* Free what the thread uses, after it has ended. */
-void cursor_page_done(struct cursor *cursor);
+void cursor_page_done(struct sql_cursor *cursor);
 
 #endif

@@ -8,7 +8,7 @@
 
 bool cursor_add_row(void *context, const struct sql_value *values)
 {
-    struct cursor *cursor = context;
+    struct sql_cursor *cursor = context;
     struct follow *follow = cursor->follow;
     struct out *rows = &cursor->rows;
     out_text(rows, cursor->row_count++ ? "," : "");
@@ -26,7 +26,7 @@ bool cursor_add_row(void *context, const struct sql_value *values)
 static const struct sql_relation *declare_file(void *context, struct arena *arena,
     struct bytes function, struct bytes path, struct sql_error *error)
 {
-    struct cursor *cursor = context;
+    struct sql_cursor *cursor = context;
     struct out whole = { 0 };
     if (cursor->files && path.len && *path.data != '/')
         out_printf(&whole, "%s/", cursor->files);
@@ -37,7 +37,7 @@ static const struct sql_relation *declare_file(void *context, struct arena *aren
 }
 
 /* Read the statement, and find out what its names mean. */
-static bool begin(struct cursor *cursor, struct bytes select)
+static bool begin(struct sql_cursor *cursor, struct bytes select)
 {
     struct sql_error *error = &cursor->error;
     cursor->began = true;
@@ -59,7 +59,7 @@ static bool begin(struct cursor *cursor, struct bytes select)
     return true;
 }
 
-static void end_query(struct cursor *cursor)
+static void end_query(struct sql_cursor *cursor)
 {
     sql_run_done(&cursor->run);
     sql_release(&cursor->prepared);
@@ -70,7 +70,7 @@ static void end_query(struct cursor *cursor)
 }
 
 /* Read the new rows of a continuous query. Each page is a query of its own. */
-static int read_changes(struct cursor *cursor)
+static int read_changes(struct sql_cursor *cursor)
 {
     struct follow *follow = cursor->follow;
     struct out select = { 0 };
@@ -88,7 +88,7 @@ static int read_changes(struct cursor *cursor)
 
 void cursor_compute_page(struct work_job *job)
 {
-    struct cursor *cursor = container_of(job, struct cursor, job);
+    struct sql_cursor *cursor = container_of(job, struct sql_cursor, job);
     cursor->row_count = cursor->rows.len = 0;
     if (cursor->follow)
         cursor->status = read_changes(cursor);
@@ -98,7 +98,7 @@ void cursor_compute_page(struct work_job *job)
         cursor->status = -EINVAL;
 }
 
-void cursor_page_done(struct cursor *cursor)
+void cursor_page_done(struct sql_cursor *cursor)
 {
     end_query(cursor);
     out_done(&cursor->declarations);

@@ -6,7 +6,7 @@
 #include "protocol/base/mem.h"
 #include "protocol/base/murmur2.h"
 
-struct listed_record *records_add(struct records *records, const struct record_view *record)
+struct listed_record *records_add(struct driver_records *records, const struct record_view *record)
 {
     struct batch_options options = batch_options_plain(CODEC_NONE);
     size_t at = records->bytes.len;
@@ -40,7 +40,7 @@ static void set_time(struct listed_record *record, struct record_log *log, int64
 /* Find out when a record arrives, by the rules for the order of the records in processors/task: a
  * record whose timestamp is unconfirmed comes at the time that the next record confirms. */
 static void order_in_log(
-    struct records *records, struct record_log *log, size_t index, int64_t jump_max)
+    struct driver_records *records, struct record_log *log, size_t index, int64_t jump_max)
 {
     struct listed_record *record = &records->records[index];
     (void)partition_clock_add(&log->clock, record->ts, jump_max);
@@ -62,7 +62,8 @@ static int compare_records(const void *a, const void *b)
     return left->at < right->at ? -1 : 1; /* in the order in which they were added */
 }
 
-void records_order(struct records *records, size_t log_count, int64_t jump_max, int64_t latest)
+void records_order(
+    struct driver_records *records, size_t log_count, int64_t jump_max, int64_t latest)
 {
     struct record_log *logs = mem_zalloc(log_count, sizeof(*logs));
     for (size_t i = 0; i < log_count; i++)
@@ -86,10 +87,10 @@ void records_order(struct records *records, size_t log_count, int64_t jump_max, 
         qsort(records->records, records->count, sizeof(*records->records), compare_records);
 }
 
-void records_done(struct records *records)
+void records_done(struct driver_records *records)
 {
     mem_free(records->records);
     out_done(&records->bytes);
     batch_builder_done(&records->builder);
-    *records = (struct records){ 0 };
+    *records = (struct driver_records){ 0 };
 }

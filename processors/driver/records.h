@@ -34,7 +34,7 @@ struct listed_record {
 };
 
 /* A zeroed struct is valid and empty. */
-struct records {
+struct driver_records {
     struct listed_record *records;
     size_t count, capacity;
     struct out bytes;
@@ -43,7 +43,7 @@ struct records {
 
 /* Add a copy of `record`. The caller sets the other members of the result, which is valid until the
  * next call. Returns NULL if the record is larger than a batch can be. */
-struct listed_record *records_add(struct records *records, const struct record_view *record);
+struct listed_record *records_add(struct driver_records *records, const struct record_view *record);
 
 /* A log while its records are being ordered. */
 struct record_log {
@@ -54,7 +54,8 @@ struct record_log {
 
 /* Set `time` of all records, and sort them. jump_max is the setting time.jump.max. If the last
  * timestamp of a log is unconfirmed, it counts unless it is after `latest`. */
-void records_order(struct records *records, size_t log_count, int64_t jump_max, int64_t latest);
-void records_done(struct records *records);
+void records_order(
+    struct driver_records *records, size_t log_count, int64_t jump_max, int64_t latest);
+void records_done(struct driver_records *records);
 
 #endif

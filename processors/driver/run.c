@@ -310,7 +310,7 @@ static int close_passed_windows(
 /* Return the end of the group of records that begins at index `from`: the records of a millisecond,
  * and more until there are commit_records. */
 static size_t find_group_end(
-    const struct driver *driver, const struct records *records, size_t from)
+    const struct driver *driver, const struct driver_records *records, size_t from)
 {
     size_t to = from + 1;
     while (to < records->count && (to - from < driver->config.commit_records ||
@@ -320,7 +320,7 @@ static size_t find_group_end(
 }
 
 /* Return the time at which the first record with a timestamp arrives. */
-static int64_t first_time(const struct records *records)
+static int64_t first_time(const struct driver_records *records)
 {
     for (size_t i = 0; i < records->count; i++) {
         if (records->records[i].time != TASK_NO_TIME)
@@ -332,7 +332,7 @@ static int64_t first_time(const struct records *records)
 int run_processor(
     struct driver *driver, struct run_processor *processor, struct driver_failure *ret)
 {
-    struct records *records = &processor->records;
+    struct driver_records *records = &processor->records;
     count_logs(driver, processor);
     run_open_targets(driver, processor);
     create_tasks(processor);

@@ -44,7 +44,7 @@ struct run_processor {
     const mr_processor *declaration;
     struct task_settings settings;
     bool has_settings, done;
-    struct records records;
+    struct driver_records records;
     struct run_input *inputs;   /* as many as the processor declares */
     struct run_target *targets; /* the outputs, then the dead-letter topic */
     struct run_log *logs;

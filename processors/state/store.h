@@ -5,7 +5,7 @@
  * which a later task restores it. A store belongs to one task and is used on the thread that runs
  * the task. Every change adds an entry to the task's undo log.
  *
- * Each kind of store begins with a `struct store`, so that the task can treat all kinds alike:
+ * Each kind of store begins with a `struct state_store`, so that the task can treat all kinds alike:
  *
  *     store                                kinds                                     file
  *     kv_table                             MR_STORE_KV, MR_STORE_COUNT, tables       kv_table.h
@@ -46,7 +46,7 @@ typedef void store_row_fn(void *context, const struct store_row *row);
 struct store_ops;
 struct store_read;
 
-struct store {
+struct state_store {
     const struct store_ops *ops;
     struct undo_log *undo_log;
     size_t bytes;       /* memory in use */
@@ -56,27 +56,27 @@ struct store {
 
 struct store_ops {
     /* Free everything. The undo log must have no entries for the store. */
-    void (*destroy)(struct store *store);
+    void (*destroy)(struct state_store *store);
     /* Call `each` with the row of every change of this write batch, in the order of first change.
      * It can also write old rows again, so that the start of the changelog is no longer needed. */
-    void (*each_change)(struct store *store, store_row_fn *each, void *context);
+    void (*each_change)(struct state_store *store, store_row_fn *each, void *context);
     /* Forget which rows have changed, at the end of a write batch. Called before undo_log_discard,
      * or after undo_log_rollback(undo_log, 0). */
-    void (*clear_changes)(struct store *store);
+    void (*clear_changes)(struct state_store *store);
     /* Apply the changelog record at `offset`. Called for every record, oldest first, before the
      * first change. Returns -EBADMSG if this store can't have written the record. */
-    int (*restore)(struct store *store, const struct store_row *row, int64_t offset);
+    int (*restore)(struct state_store *store, const struct store_row *row, int64_t offset);
     /* Return the first changelog offset that is needed to restore the store; INT64_MAX if it has no
      * rows. */
-    int64_t (*changelog_start)(const struct store *store);
+    int64_t (*changelog_start)(const struct state_store *store);
     /* Drop the rows whose time to live has ended at `time`. Called between two write batches, when
      * the undo log is empty. NULL: the store has no time to live. */
-    void (*expire)(struct store *store, int64_t time);
+    void (*expire)(struct state_store *store, int64_t time);
     /* Read rows for a query: see store_read.h. */
-    void (*read)(struct store *store, struct store_read *read);
+    void (*read)(struct state_store *store, struct store_read *read);
     /* Load the rows of these keys into the cache, because they will probably be used soon. Keys can
      * be null, or missing in the store. NULL: the store can't do this. */
-    void (*prefetch)(const struct store *store, const struct bytes *keys, size_t count);
+    void (*prefetch)(const struct state_store *store, const struct bytes *keys, size_t count);
     /* Return the part of a changelog key that is the key of the row: see HOME_ROW_KEY. data NULL:
      * the row has none. NULL: it is the whole key. */
     struct bytes (*own_key)(struct bytes changelog_key);

@@ -67,7 +67,7 @@ static struct kv_table *kv_of(const struct task_store *store)
     return container_of(store->rows, struct kv_table, store);
 }
 
-/* Return the timed table of a store, whose first member is the struct store. */
+/* Return the timed table of a store, whose first member is the struct state_store. */
 static struct timed_table *timed_of(const struct task_store *store)
 {
     return (struct timed_table *)store->rows;

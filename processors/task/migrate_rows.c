@@ -39,7 +39,8 @@ void migration_create_rows(struct migration *migration, int64_t closed_end)
 
 void migration_free_rows(struct migration *migration)
 {
-    struct store *store = migration->slides ? &migration->slides->store : &migration->rows->store;
+    struct state_store *store =
+        migration->slides ? &migration->slides->store : &migration->rows->store;
     store->ops->destroy(store);
     arena_done(&migration->accs);
 }
@@ -48,7 +49,8 @@ int migration_restore(struct migration *migration, const struct store_row *row, 
 {
     if (migration->old_end >= 0 && offset >= migration->old_end)
         return 0; /* a new row of an attempt that did not end */
-    struct store *store = migration->slides ? &migration->slides->store : &migration->rows->store;
+    struct state_store *store =
+        migration->slides ? &migration->slides->store : &migration->rows->store;
     int r = store->ops->restore(store, row, offset);
     if (r || migration->window_kind != MR_WIN_SESSION || !row->value.data)
         return r;
@@ -89,7 +91,7 @@ static void read_session(struct migration *migration, size_t index, mr_row *ret)
 {
     struct migration_cursor *cursor = &migration->cursor;
     struct bytes list = cursor->row.value;
-    const struct session *session = (const struct session *)(list.data + cursor->at);
+    const struct window_session *session = (const struct window_session *)(list.data + cursor->at);
     bool accs = migration->old.kind == MR_STORE_WINDOW;
     *ret = (mr_row){ .key = buf(cursor->row.key),
         .value = accs ? buf(session_acc(session)) : (mr_buf){ NULL, 0 },

@@ -40,7 +40,7 @@ static void append_change(void *context, const struct store_row *row)
 enum step_result task_append_changelogs(struct task *task)
 {
     for (size_t i = 0; i < task->settings->store_count; i++) {
-        struct store *rows = task->stores[i].rows;
+        struct state_store *rows = task->stores[i].rows;
         if (task->stores[i].spec->global)
             continue;
         struct changelog_writer writer = { task, task->stores[i].spec,

@@ -308,7 +308,7 @@ static void expire_rows(struct task *task)
 {
     int64_t due = task_next_due(task), time = due < task->watermark ? due : task->watermark;
     for (size_t i = 0; time != TASK_NO_TIME && i < task->settings->store_count; i++) {
-        struct store *rows = task->stores[i].rows;
+        struct state_store *rows = task->stores[i].rows;
         if (rows->ops->expire)
             rows->ops->expire(rows, time);
     }

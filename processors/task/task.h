@@ -139,7 +139,7 @@ struct task_change {
 
 struct task_store {
     const struct store_spec *spec;
-    struct store *rows;
+    struct state_store *rows;
     struct window_store *windows; /* the same as `rows`, if the store has windows; otherwise NULL */
     struct uuid changelog;        /* id of the changelog topic */
     int64_t log_next;             /* set by the loop: end offset of the changelog */

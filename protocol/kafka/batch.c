@@ -281,7 +281,8 @@ static void validate_suspect_record(
     else if (verdict->outcome == BATCH_OK)
         verdict->outcome = BATCH_NULL_KEY;
     if (verdict->error_count < BATCH_ERRORS_MAX)
-        verdict->errors[verdict->error_count] = (struct record_error){ index, fault, timestamp };
+        verdict->errors[verdict->error_count] =
+            (struct batch_record_error){ index, fault, timestamp };
     verdict->error_count++;
 }
 

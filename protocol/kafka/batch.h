@@ -195,7 +195,7 @@ enum record_fault {
     RECORD_TIMESTAMP_TYPE,  /* the client set LogAppendTime, which only the broker may do */
 };
 
-struct record_error {
+struct batch_record_error {
     int32_t index; /* index of the record in the batch, from 0 */
     enum record_fault fault;
     int64_t timestamp;
@@ -213,7 +213,7 @@ struct batch_verdict {
     bool rebuild; /* the batch must be rewritten with batch_rebuild before it is stored */
     /* Number of invalid records, for BATCH_BAD_TIMESTAMP and BATCH_NULL_KEY. */
     uint32_t error_count;
-    struct record_error errors[BATCH_ERRORS_MAX]; /* the first invalid records */
+    struct batch_record_error errors[BATCH_ERRORS_MAX]; /* the first invalid records */
 };
 
 /*

@@ -48,7 +48,7 @@ struct leader {
     size_t next; /* counts the batches that were sent to it */
 };
 
-struct partition {
+struct bench_partition {
     int64_t start, end; /* offsets, as of the last call of topic_read_offsets */
     int64_t position;   /* the next offset to fetch */
 };
@@ -61,7 +61,7 @@ struct pending {
 };
 
 /* A connection that produces or consumes. */
-struct client {
+struct bench_client {
     struct link link;
     struct leader *leader;
     bool consumes, watches_output;
@@ -85,7 +85,7 @@ struct prebuilt {
     int64_t records;
 };
 
-struct traffic {
+struct bench_traffic {
     int64_t records, bytes, requests; /* bytes of whole batches */
     uint32_t checksum;                /* sum of the CRCs of the batches' records, with --verify */
 };
@@ -93,7 +93,7 @@ struct traffic {
 /* The counters of a run at one time, or the difference between two times. */
 struct counters {
     int64_t time, client_cpu, broker_cpu;
-    struct traffic produced, consumed;
+    struct bench_traffic produced, consumed;
 };
 
 struct latencies {
@@ -131,11 +131,11 @@ struct bench {
     char *control_address, *controller_address, *topic;
     bool delete_topic;
     struct leader *leaders;
-    struct partition *partitions;
+    struct bench_partition *partitions;
     size_t leader_count, partition_count;
 
     /* the load */
-    struct client *clients; /* first the producers, then the consumers */
+    struct bench_client *clients; /* first the producers, then the consumers */
     size_t producer_count, client_count;
     struct prebuilt full, last; /* `last` has the records that do not fill a batch */
     int64_t now, start, wall_offset;
@@ -200,15 +200,15 @@ int64_t producer_due(const struct bench *bench, int64_t batch);
 /* Return how many batches are due at `bench->now`, at a fixed rate. */
 int64_t producer_count_due(const struct bench *bench);
 /* Return whether the connection may send a request now. */
-bool producer_is_ready(const struct bench *bench, const struct client *client);
+bool producer_is_ready(const struct bench *bench, const struct bench_client *client);
 /* Queue the requests that may be sent now. */
-void producer_queue(struct bench *bench, struct client *client);
-bool producer_handle(struct bench *bench, struct client *client, struct bytes frame);
+void producer_queue(struct bench *bench, struct bench_client *client);
+bool producer_handle(struct bench *bench, struct bench_client *client, struct bytes frame);
 /* Queue the next fetch request. */
-void consumer_queue(struct bench *bench, struct client *client);
+void consumer_queue(struct bench *bench, struct bench_client *client);
 /* Ask the broker to remove the fetch session, without waiting for the response. */
-void consumer_end_session(struct client *client);
-bool consumer_handle(struct bench *bench, struct client *client, struct bytes frame);
+void consumer_end_session(struct bench_client *client);
+bool consumer_handle(struct bench *bench, struct bench_client *client, struct bytes frame);
 
 /* ---- load.c ---- */
 

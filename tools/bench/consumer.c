@@ -14,7 +14,7 @@
 
 enum { FETCH_WAIT_MS = 500, FETCH_BYTES_MAX = 16 << 20, FINAL_EPOCH = -1 };
 
-void consumer_queue(struct bench *bench, struct client *client)
+void consumer_queue(struct bench *bench, struct bench_client *client)
 {
     const int32_t *indices = client->session_id ? client->moved : client->partitions;
     size_t count = client->session_id ? client->moved_count : client->partition_count;
@@ -47,7 +47,7 @@ void consumer_queue(struct bench *bench, struct client *client)
     mem_free(topic.partitions);
 }
 
-void consumer_end_session(struct client *client)
+void consumer_end_session(struct bench_client *client)
 {
     struct fetch_request request;
     struct out out = { 0 };
@@ -89,7 +89,7 @@ static bool read_stamp(const struct bench *bench, struct bytes records, int64_t 
 /* Count a batch without its first `skipped` records. Returns false if it is damaged. */
 static bool count_batch(struct bench *bench, const struct batch_view *batch, int64_t skipped)
 {
-    struct traffic *consumed = &bench->total.consumed;
+    struct bench_traffic *consumed = &bench->total.consumed;
     struct bytes records = { 0 };
     bool verify = bench->settings->verify;
     int64_t due;
@@ -116,7 +116,7 @@ static bool count_batch(struct bench *bench, const struct batch_view *batch, int
 /* Count the whole batches of one partition, and move its position. */
 static bool read_batches(struct bench *bench, int32_t index, struct bytes run)
 {
-    struct partition *partition = &bench->partitions[index];
+    struct bench_partition *partition = &bench->partitions[index];
     struct batch_view batch;
     enum batch_outcome outcome;
     while ((outcome = batch_next(&run, &batch)) == BATCH_OK) {
@@ -145,13 +145,13 @@ static bool fail_fetch(struct bench *bench, int16_t code)
         bench, EXIT_FAILED, "cannot fetch: %s (%s)", error_text(code), error_name(code));
 }
 
-static bool fail_response(struct bench *bench, const struct client *client)
+static bool fail_response(struct bench *bench, const struct bench_client *client)
 {
     return bench_fail(
         bench, EXIT_FAILED, "%s sent an invalid fetch response", client->leader->address);
 }
 
-static bool read_topic(struct bench *bench, struct client *client,
+static bool read_topic(struct bench *bench, struct bench_client *client,
     const struct fetch_response_fetchable_topic_response *topic)
 {
     for (int32_t i = 0; i < topic->partitions_count; i++) {
@@ -170,7 +170,7 @@ static bool read_topic(struct bench *bench, struct client *client,
     return true;
 }
 
-bool consumer_handle(struct bench *bench, struct client *client, struct bytes frame)
+bool consumer_handle(struct bench *bench, struct bench_client *client, struct bytes frame)
 {
     struct fetch_response response;
     if (client->sent == client->answered ||

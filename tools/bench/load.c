@@ -41,7 +41,7 @@ static void add_consumers(struct bench *bench, struct leader *leader)
 {
     size_t count = (size_t)int64_min(bench->settings->consumers, (int64_t)leader->count);
     for (size_t i = 0; i < count; i++) {
-        struct client *client = &bench->clients[bench->client_count++];
+        struct bench_client *client = &bench->clients[bench->client_count++];
         client->leader = leader;
         client->consumes = true;
         client->partitions = mem_zalloc(leader->count / count + 1, sizeof(*client->partitions));
@@ -62,13 +62,13 @@ static bool open_clients(struct loop *loop)
             sizeof(*bench->clients));
     for (size_t i = 0; i < bench->producer_count; i++)
         bench->clients[bench->client_count++] =
-            (struct client){ .leader = &bench->leaders[i % leaders],
+            (struct bench_client){ .leader = &bench->leaders[i % leaders],
                 .pending = mem_zalloc((size_t)bench->settings->in_flight, sizeof(struct pending)),
                 .next_batch = (int64_t)i };
     for (size_t i = 0; bench->consumes && i < leaders; i++)
         add_consumers(bench, &bench->leaders[i]);
     for (size_t i = 0; i < bench->client_count; i++) {
-        struct client *client = &bench->clients[i];
+        struct bench_client *client = &bench->clients[i];
         int error = call_connect(bench, &client->link, client->leader->address);
         if (error)
             return bench_fail_link(bench, client->leader->address, error);
@@ -92,7 +92,7 @@ static void close_clients(struct bench *bench)
 }
 
 /* Queue the client's next requests, and send. */
-static bool send_requests(struct loop *loop, struct client *client)
+static bool send_requests(struct loop *loop, struct bench_client *client)
 {
     struct bench *bench = loop->bench;
     if (client->consumes && client->sent == client->answered)
@@ -110,7 +110,7 @@ static bool send_requests(struct loop *loop, struct client *client)
     return watch(loop, EPOLL_CTL_MOD, client->link.fd, more ? EPOLLIN | EPOLLOUT : EPOLLIN, client);
 }
 
-static bool receive_responses(struct bench *bench, struct client *client)
+static bool receive_responses(struct bench *bench, struct bench_client *client)
 {
     struct bytes frame;
     int error = link_receive(&client->link);
@@ -155,7 +155,7 @@ static bool check_progress(struct loop *loop)
     struct bench *bench = loop->bench;
     int64_t limit = bench->now - bench->settings->timeout_s * NS_PER_S;
     for (size_t i = 0; i < bench->client_count; i++) {
-        const struct client *client = &bench->clients[i];
+        const struct bench_client *client = &bench->clients[i];
         if ((client->sent != client->answered || link_is_sending(&client->link)) &&
             client->waiting_since < limit)
             return bench_fail_link(bench, client->leader->address, -ETIMEDOUT);
@@ -211,7 +211,7 @@ static bool is_finished(const struct loop *loop)
 {
     const struct bench *bench = loop->bench;
     const struct bench_settings *settings = bench->settings;
-    const struct traffic *consumed = &bench->total.consumed;
+    const struct bench_traffic *consumed = &bench->total.consumed;
     int64_t produced = bench->total.produced.records;
     if (!bench->produces)
         return bench->stopped || bench->offsets_fetched >= loop->offsets_stored ||
@@ -235,7 +235,7 @@ static bool handle_events(struct loop *loop)
             (void)interrupt_happened(&bench->interrupt); /* takes the signal */
             return bench_fail(bench, EXIT_INTERRUPTED, "interrupted");
         }
-        struct client *client = events[i].data.ptr;
+        struct bench_client *client = events[i].data.ptr;
         if ((events[i].events & ~(uint32_t)EPOLLOUT) && !receive_responses(bench, client))
             return false;
         if (!send_requests(loop, client))
@@ -251,7 +251,7 @@ static void start_load(struct loop *loop)
     /* At a fixed rate, batches that are overdue at the end get some more time. */
     int64_t grace_s = settings->rate ? int64_min(settings->duration_s, settings->timeout_s) : 0;
     for (size_t i = 0; i < bench->partition_count; i++) {
-        struct partition *partition = &bench->partitions[i];
+        struct bench_partition *partition = &bench->partitions[i];
         partition->position = bench->produces ? partition->end : partition->start;
         loop->offsets_stored += partition->end - partition->start;
     }
@@ -292,7 +292,8 @@ static void check_stored(struct bench *bench, int64_t end_before)
 /* Fail if the figures of a finished run must not be trusted. */
 static void check_result(struct bench *bench)
 {
-    const struct traffic *produced = &bench->total.produced, *consumed = &bench->total.consumed;
+    const struct bench_traffic *produced = &bench->total.produced,
+                               *consumed = &bench->total.consumed;
     bool compacted = bench->settings->keys && consumed->records < produced->records;
     if (bench->error_count)
         (void)bench_fail(bench, EXIT_FAILED, "the broker refused batches: %s (%s)",

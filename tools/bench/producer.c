@@ -111,7 +111,7 @@ int64_t producer_count_due(const struct bench *bench)
     return count < bench->batch_limit ? count : bench->batch_limit;
 }
 
-bool producer_is_ready(const struct bench *bench, const struct client *client)
+bool producer_is_ready(const struct bench *bench, const struct bench_client *client)
 {
     if (bench->stopped || client->sent - client->answered >= bench->settings->in_flight)
         return false;
@@ -127,7 +127,7 @@ static uint32_t crc_from(const struct prebuilt *request, const uint8_t *head, si
 }
 
 /* Queue the request for the leader's next partition, and set the checksum of `pending`. */
-static void queue_request(struct bench *bench, struct client *client, struct pending *pending)
+static void queue_request(struct bench *bench, struct bench_client *client, struct pending *pending)
 {
     const struct prebuilt *request = pending->request;
     struct leader *leader = client->leader;
@@ -154,14 +154,14 @@ static void queue_request(struct bench *bench, struct client *client, struct pen
 
 static void count_produced(struct bench *bench, const struct pending *pending)
 {
-    struct traffic *produced = &bench->total.produced;
+    struct bench_traffic *produced = &bench->total.produced;
     produced->requests++;
     produced->records += pending->request->records;
     produced->bytes += batch_size(pending->request);
     produced->checksum += pending->checksum;
 }
 
-void producer_queue(struct bench *bench, struct client *client)
+void producer_queue(struct bench *bench, struct bench_client *client)
 {
     const struct bench_settings *settings = bench->settings;
     for (int i = 0; i < QUEUED_MAX && producer_is_ready(bench, client); i++) {
@@ -184,7 +184,7 @@ void producer_queue(struct bench *bench, struct client *client)
     }
 }
 
-bool producer_handle(struct bench *bench, struct client *client, struct bytes frame)
+bool producer_handle(struct bench *bench, struct bench_client *client, struct bytes frame)
 {
     struct produce_response response;
     if (client->sent == client->answered ||

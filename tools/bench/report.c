@@ -25,9 +25,9 @@ static void read_clocks(struct bench *bench)
             bench, EXIT_FAILED, "the process %" PRId64 " has ended", bench->settings->broker_pid);
 }
 
-static struct traffic traffic_since(struct traffic now, struct traffic before)
+static struct bench_traffic traffic_since(struct bench_traffic now, struct bench_traffic before)
 {
-    return (struct traffic){ now.records - before.records, now.bytes - before.bytes,
+    return (struct bench_traffic){ now.records - before.records, now.bytes - before.bytes,
         now.requests - before.requests, now.checksum - before.checksum };
 }
 
@@ -60,7 +60,7 @@ static double milliseconds(int64_t ns)
 }
 
 /* Return the traffic to which the CPU time is related. */
-static const struct traffic *main_traffic(
+static const struct bench_traffic *main_traffic(
     const struct bench *bench, const struct counters *counters)
 {
     return bench->produces ? &counters->produced : &counters->consumed;
@@ -76,7 +76,7 @@ void report_begin(struct bench *bench)
 
 static void show_line(const struct bench *bench, const struct figures *figures)
 {
-    const struct traffic *traffic = main_traffic(bench, &figures->counters);
+    const struct bench_traffic *traffic = main_traffic(bench, &figures->counters);
     const struct latency_summary *latency = bench->consumes ? &figures->end_to_end : &figures->ack;
     terminal_erase_line();
     terminal_message("%s%" PRId64 " s  %.0f records/s  %.1f MB/s",
@@ -105,7 +105,7 @@ void report_interval(struct bench *bench)
 
 /* ---- tables --------------------------------------------------------------------------------- */
 
-static void add_traffic(struct table *table, const char *name, const struct traffic *traffic,
+static void add_traffic(struct table *table, const char *name, const struct bench_traffic *traffic,
     const struct counters *counters)
 {
     table_cell(table, "%s", name);
@@ -128,8 +128,8 @@ static void add_latency(
     table_cell(table, "%.3f", milliseconds(latency->max_ns));
 }
 
-static void add_cpu(
-    struct table *table, const char *name, int64_t ns, int64_t time, const struct traffic *traffic)
+static void add_cpu(struct table *table, const char *name, int64_t ns, int64_t time,
+    const struct bench_traffic *traffic)
 {
     table_cell(table, "%s", name);
     table_cell(table, "%.2f", ratio(ns, time));
@@ -155,7 +155,7 @@ static void print_tables(const struct bench *bench, const struct figures *figure
     static const char *const cpu_heads[] = { "CPU", ">CORES", ">S/GB", ">US/RECORD" };
     static const char *const error_heads[] = { "ERROR", ">COUNT" };
     const struct counters *counters = &figures->counters;
-    const struct traffic *traffic = main_traffic(bench, counters);
+    const struct bench_traffic *traffic = main_traffic(bench, counters);
     struct table table;
     terminal_print("%.2f s; partitions: %zu, connections: %zu", (double)counters->time / 1e9,
         bench->partition_count, bench->client_count);
@@ -190,7 +190,7 @@ static void print_tables(const struct bench *bench, const struct figures *figure
 /* ---- JSON ----------------------------------------------------------------------------------- */
 
 static json_t *traffic_json(
-    const struct bench *bench, const struct traffic *traffic, const struct counters *counters)
+    const struct bench *bench, const struct bench_traffic *traffic, const struct counters *counters)
 {
     return json_pack("{sI sI sI sf sf so}", "records", (json_int_t)traffic->records, "bytes",
         (json_int_t)traffic->bytes, "requests", (json_int_t)traffic->requests, "records_per_s",
@@ -208,7 +208,7 @@ static json_t *latency_json(const struct latency_summary *latency)
         milliseconds(latency->max_ns));
 }
 
-static json_t *cpu_json(int64_t ns, const struct traffic *traffic)
+static json_t *cpu_json(int64_t ns, const struct bench_traffic *traffic)
 {
     return json_pack("{sf so so}", "seconds", (double)ns / 1e9, "s_per_gb",
         traffic->bytes ? json_real(ratio(ns, traffic->bytes)) : json_null(), "us_per_record",
@@ -218,7 +218,7 @@ static json_t *cpu_json(int64_t ns, const struct traffic *traffic)
 static json_t *figures_json(const struct bench *bench, const struct figures *figures)
 {
     const struct counters *counters = &figures->counters;
-    const struct traffic *traffic = main_traffic(bench, counters);
+    const struct bench_traffic *traffic = main_traffic(bench, counters);
     return json_pack("{sf so so so so so so}", "seconds", (double)counters->time / 1e9, "produced",
         bench->produces ? traffic_json(bench, &counters->produced, counters) : json_null(),
         "consumed",

@@ -138,7 +138,7 @@ static int list_offsets(
             return one->error_code;
         if ((size_t)one->partition_index >= bench->partition_count)
             return KAFKA_ERROR_UNKNOWN_SERVER_ERROR;
-        struct partition *partition = &bench->partitions[one->partition_index];
+        struct bench_partition *partition = &bench->partitions[one->partition_index];
         *(which == EARLIEST ? &partition->start : &partition->end) = one->offset;
     }
     return 0;

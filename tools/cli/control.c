@@ -66,7 +66,7 @@ char *control_path(const char *collection, const char *name, const char *rest)
 
 /* ---- the connection ------------------------------------------------------------------------- */
 
-static int control_unreachable(struct control *control, int error)
+static int control_unreachable(struct control_socket *control, int error)
 {
     const char *hint = error == ENOENT || error == ECONNREFUSED
                            ? "; is `millrace serve` running? (--socket PATH or MILLRACE_SOCKET "
@@ -78,7 +78,7 @@ static int control_unreachable(struct control *control, int error)
     return EXIT_UNREACHABLE;
 }
 
-static int control_no_response(struct control *control, int error)
+static int control_no_response(struct control_socket *control, int error)
 {
     if (error != EAGAIN)
         return control_unreachable(control, error);
@@ -88,7 +88,7 @@ static int control_no_response(struct control *control, int error)
     return EXIT_UNREACHABLE;
 }
 
-static int connect_to(struct control *control, int *ret_fd)
+static int connect_to(struct control_socket *control, int *ret_fd)
 {
     struct sockaddr_un address = { .sun_family = AF_UNIX };
     struct timeval limit = { .tv_sec = control->timeout_s };
@@ -114,7 +114,7 @@ static int connect_to(struct control *control, int *ret_fd)
     return EXIT_DONE;
 }
 
-static int control_send(struct control *control, int fd, const struct out *request)
+static int control_send(struct control_socket *control, int fd, const struct out *request)
 {
     size_t sent = 0;
 
@@ -151,7 +151,7 @@ static int response_complete(http_parser *parser)
     return 0;
 }
 
-static int control_bad_response(struct control *control, const char *what)
+static int control_bad_response(struct control_socket *control, const char *what)
 {
     (void)snprintf(control->error, sizeof(control->error), "invalid response at %s: %s",
         control->socket, what);
@@ -159,7 +159,7 @@ static int control_bad_response(struct control *control, const char *what)
 }
 
 static int read_response(
-    struct control *control, int fd, http_parser *parser, struct response *response)
+    struct control_socket *control, int fd, http_parser *parser, struct response *response)
 {
     http_parser_settings settings;
     char data[READ_SIZE];
@@ -189,7 +189,7 @@ static int read_response(
     return EXIT_DONE;
 }
 
-static int control_parse_result(struct control *control, const http_parser *parser,
+static int control_parse_result(struct control_socket *control, const http_parser *parser,
     const struct response *response, json_t **ret)
 {
     json_error_t problem;
@@ -227,8 +227,8 @@ static void write_request(struct out *out, const char *method, const char *path,
 }
 
 /* Send a request and receive its response. */
-static int exchange(struct control *control, const char *method, const char *path, json_t *body,
-    http_parser *parser, struct response *response)
+static int exchange(struct control_socket *control, const char *method, const char *path,
+    json_t *body, http_parser *parser, struct response *response)
 {
     struct out request = { 0 };
     int fd = -1;
@@ -246,8 +246,8 @@ static int exchange(struct control *control, const char *method, const char *pat
     return code;
 }
 
-int control_request(
-    struct control *control, const char *method, const char *path, json_t *body, json_t **ret)
+int control_request(struct control_socket *control, const char *method, const char *path,
+    json_t *body, json_t **ret)
 {
     struct response response = { 0 };
     http_parser parser;
@@ -259,8 +259,8 @@ int control_request(
     return code;
 }
 
-int control_request_text(
-    struct control *control, const char *method, const char *path, json_t *body, struct out *ret)
+int control_request_text(struct control_socket *control, const char *method, const char *path,
+    json_t *body, struct out *ret)
 {
     struct response response = { 0 };
     http_parser parser;

@@ -14,7 +14,7 @@ enum {
     CONTROL_RESPONSE_MAX = 64 << 20, /* largest body of a response, in bytes */
 };
 
-struct control {
+struct control_socket {
     const char *socket; /* path of the control socket */
     /* limit of each wait: to connect, to send, to receive more bytes; 0: no limit */
     int64_t timeout_s;
@@ -34,13 +34,13 @@ char *control_socket_path(const char *given);
  *   EXIT_FAILED       the broker refused the request or sent an invalid response
  *   EXIT_UNREACHABLE  the broker did not answer
  * After an error, control->error has a message. */
-int control_request(struct control *control, const char *method, const char *path, json_t *body,
-    json_t **ret) MUST_CHECK;
+int control_request(struct control_socket *control, const char *method, const char *path,
+    json_t *body, json_t **ret) MUST_CHECK;
 
 /* The same, but return the JSON as text, so that its numbers keep all digits. After EXIT_FAILED,
  * *ret has the response with the error, if there is one. Further result:
  *   EXIT_INTERRUPTED  `wait` returned false before the response; the broker gives the request up */
-int control_request_text(struct control *control, const char *method, const char *path,
+int control_request_text(struct control_socket *control, const char *method, const char *path,
     json_t *body, struct out *ret) MUST_CHECK;
 
 /* Return "COLLECTION" "NAME" "REST" as the path of a request, with %XX for special characters of

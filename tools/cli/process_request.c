@@ -23,7 +23,7 @@ int process_request(const struct process_settings *settings, const char *method,
     json_t *body, json_t **ret)
 {
     char *socket = control_socket_path(settings->socket);
-    struct control control = { .socket = socket, .timeout_s = settings->timeout_s };
+    struct control_socket control = { .socket = socket, .timeout_s = settings->timeout_s };
 
     int code = control_request(&control, method, path, body, ret);
     if (code)

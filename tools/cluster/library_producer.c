@@ -174,7 +174,7 @@ static int library_commit(struct attempt *attempt, rd_kafka_topic_partition_list
     return r;
 }
 
-const struct producer_table library_producer_table = {
+const struct producer_ops library_producer_table = {
     .connect = library_connect,
     .disconnect = library_disconnect,
     .begin = library_begin,

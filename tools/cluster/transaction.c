@@ -28,7 +28,7 @@ int transaction_begin(struct attempt *attempt)
 static int send_records(struct attempt *attempt, size_t target, int32_t partition,
     const struct batch_view *batch, struct attempt_changelog *changelog)
 {
-    const struct producer_table *table = attempt->producer_table;
+    const struct producer_ops *table = attempt->producer_table;
     struct record_reader reader;
     int r = 0;
     if (table->send_batch)
@@ -88,7 +88,7 @@ int transaction_add_statement(struct attempt *attempt, const struct writer_state
 
 int transaction_commit(struct attempt *attempt)
 {
-    const struct producer_table *table = attempt->producer_table;
+    const struct producer_ops *table = attempt->producer_table;
     rd_kafka_topic_partition_list_t *offsets = rd_kafka_topic_partition_list_new(0);
     struct out value = { 0 };
     positions_save(attempt, &value, offsets);

@@ -99,7 +99,7 @@ struct attempt {
     struct worker *worker;
     const struct job_processor *processor;
     struct session consumer;
-    const struct producer_table *producer_table; /* it uses one of the next two members */
+    const struct producer_ops *producer_table; /* it uses one of the next two members */
     struct session producer;
     struct own_producer *own_producer;
     struct feeds feeds;
@@ -170,7 +170,7 @@ int steps_run(struct attempt *attempt) MUST_CHECK;
 enum { PRODUCER_BATCH_BYTES_MAX = 1000000 };
 
 /* A transactional producer: own_producer.c, or library_producer.c where that can't be used. */
-struct producer_table {
+struct producer_ops {
     /* Take over the transactional id. `disconnect` follows in any case, and tries to abort. */
     int (*connect)(struct attempt *attempt);
     void (*disconnect)(struct attempt *attempt);
@@ -185,7 +185,7 @@ struct producer_table {
      * so a rebalance does not abort the transaction. */
     int (*commit)(struct attempt *attempt, rd_kafka_topic_partition_list_t *offsets);
 };
-extern const struct producer_table own_producer_table, library_producer_table;
+extern const struct producer_ops own_producer_table, library_producer_table;
 
 /* transaction.c: open a producer, and take over the transactional id. */
 int transaction_connect(struct attempt *attempt) MUST_CHECK;

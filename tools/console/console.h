@@ -19,11 +19,11 @@
 
 struct console {
     struct cluster cluster;
-    struct topics topics;
+    struct console_topics topics;
     struct groups groups;
-    struct processors processors;
+    struct console_processors processors;
     struct readers readers;
-    struct producer producer;
+    struct console_producer producer;
     struct sampler sampler;
     struct guard guard;
     char *socket;      /* path of Millrace's control socket; status.h says whether to use it */

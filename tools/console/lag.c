@@ -20,7 +20,7 @@ static int by_place(const void *a, const void *b)
 }
 
 rd_kafka_resp_err_t lag_cluster_open(
-    struct lag_cluster *lags, struct cluster *cluster, struct reader *reader)
+    struct lag_cluster *lags, struct cluster *cluster, struct console_reader *reader)
 {
     size_t total = 0;
 

@@ -12,7 +12,7 @@
 /* The partitions of the cluster that have leaders, sorted by topic and partition. */
 struct lag_cluster {
     struct cluster *cluster;
-    struct reader *reader; /* sends the requests to coordinators */
+    struct console_reader *reader; /* sends the requests to coordinators */
     const struct rd_kafka_metadata *metadata;
     struct place *places;
     size_t count;
@@ -20,7 +20,7 @@ struct lag_cluster {
 
 /* Get the partitions. Call lag_cluster_done if this succeeds. */
 rd_kafka_resp_err_t lag_cluster_open(
-    struct lag_cluster *lags, struct cluster *cluster, struct reader *reader) MUST_CHECK;
+    struct lag_cluster *lags, struct cluster *cluster, struct console_reader *reader) MUST_CHECK;
 void lag_cluster_done(struct lag_cluster *lags);
 /* Return the partition, or NULL if the cluster does not have it or it has no leader. */
 struct place *lag_find(const struct lag_cluster *lags, const char *topic, int32_t partition);

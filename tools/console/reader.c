@@ -11,7 +11,7 @@ void readers_open(struct readers *readers, struct cluster *cluster)
     (void)pthread_mutex_init(&readers->mutex, NULL);
 }
 
-static struct reader *reader_create(struct cluster *cluster, bool follow)
+static struct console_reader *reader_create(struct cluster *cluster, bool follow)
 {
     static const struct {
         const char *key, *search, *follow;
@@ -26,7 +26,7 @@ static struct reader *reader_create(struct cluster *cluster, bool follow)
         { "queued.max.messages.kbytes", "32768", "8192" },
         { "fetch.max.bytes", "16777216", "8388608" },
     };
-    struct reader *reader = mem_zalloc(1, sizeof(*reader));
+    struct console_reader *reader = mem_zalloc(1, sizeof(*reader));
     rd_kafka_conf_t *conf = cluster_conf(cluster, &reader->session);
     int code = EXIT_DONE;
 
@@ -43,9 +43,9 @@ static struct reader *reader_create(struct cluster *cluster, bool follow)
     return NULL;
 }
 
-struct reader *reader_take(struct readers *readers, bool follow)
+struct console_reader *reader_take(struct readers *readers, bool follow)
 {
-    struct reader *reader = NULL;
+    struct console_reader *reader = NULL;
 
     if (!follow) {
         (void)pthread_mutex_lock(&readers->mutex);
@@ -59,7 +59,7 @@ struct reader *reader_take(struct readers *readers, bool follow)
     return reader ? reader : reader_create(readers->cluster, follow);
 }
 
-void reader_return(struct readers *readers, struct reader *reader, bool follow)
+void reader_return(struct readers *readers, struct console_reader *reader, bool follow)
 {
     (void)pthread_mutex_lock(&readers->mutex);
     bool keep = !follow && !reader->lost && readers->idle_count < IDLE_MAX;
@@ -76,7 +76,7 @@ void reader_return(struct readers *readers, struct reader *reader, bool follow)
 }
 
 rd_kafka_event_t *reader_await(
-    struct reader *reader, struct cluster *cluster, rd_kafka_queue_t *queue)
+    struct console_reader *reader, struct cluster *cluster, rd_kafka_queue_t *queue)
 {
     rd_kafka_event_t *event = cluster_await(cluster, queue);
 

@@ -14,30 +14,30 @@
 
 #include "tools/console/cluster.h"
 
-struct reader {
+struct console_reader {
     struct session session;
-    struct reader *next;
+    struct console_reader *next;
     bool lost; /* a request was given up: the client must not be used again */
 };
 
 struct readers {
     struct cluster *cluster;
     pthread_mutex_t mutex;
-    struct reader *idle;
+    struct console_reader *idle;
     size_t idle_count;
 };
 
 void readers_open(struct readers *readers, struct cluster *cluster);
 /* Return a client that no other thread uses, or NULL if none can be created. With `follow`, it is
  * made for waiting for new records. */
-struct reader *reader_take(struct readers *readers, bool follow);
+struct console_reader *reader_take(struct readers *readers, bool follow);
 /* Give a client back. It must not read any partition. */
-void reader_return(struct readers *readers, struct reader *reader, bool follow);
+void reader_return(struct readers *readers, struct console_reader *reader, bool follow);
 
 /* Wait for the result of an admin request, whose options are those of cluster_admin_options.
  * Returns NULL if none arrives in time. The caller destroys the event. */
 rd_kafka_event_t *reader_await(
-    struct reader *reader, struct cluster *cluster, rd_kafka_queue_t *queue) MUST_CHECK;
+    struct console_reader *reader, struct cluster *cluster, rd_kafka_queue_t *queue) MUST_CHECK;
 
 enum { READER_BATCH_MAX = 1000 };
 

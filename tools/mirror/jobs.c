@@ -16,7 +16,7 @@ static void add_job(struct mirror *mirror, const char *name)
         if (strcmp(mirror->jobs[i].name, name) == 0)
             return;
     mem_grow(mirror->jobs, &mirror->job_capacity, mirror->job_count + 1);
-    mirror->jobs[mirror->job_count++] = (struct job){ .name = mem_strdup(name) };
+    mirror->jobs[mirror->job_count++] = (struct mirror_job){ .name = mem_strdup(name) };
 }
 
 /* Add the processor `name`, or the processors of the module if a broker knows one of this name. */
@@ -46,7 +46,7 @@ static bool is_internal(struct bytes topic)
     return topic.len > len && bytes_equal_text(bytes_of(bytes_end(topic) - len, len), suffix);
 }
 
-static int add_topics(struct mirror *mirror, const struct job *job)
+static int add_topics(struct mirror *mirror, const struct mirror_job *job)
 {
     bool any = false, internal = false;
     int32_t partitions = 0;
@@ -84,7 +84,7 @@ int jobs_open(struct mirror *mirror)
     for (size_t i = 0; !code && i < names->count; i++)
         code = add_named(mirror, names->items[i]);
     for (size_t i = 0; !code && i < mirror->job_count; i++) {
-        struct job *job = &mirror->jobs[i];
+        struct mirror_job *job = &mirror->jobs[i];
         code = job_tasks_read(mirror, &mirror->source, job->name, false, &job->tasks);
         if (!code)
             code = add_topics(mirror, job);
@@ -156,7 +156,7 @@ int jobs_look(struct mirror *mirror)
     int code = EXIT_DONE;
 
     for (size_t i = 0; !code && i < mirror->job_count; i++) {
-        struct job *job = &mirror->jobs[i];
+        struct mirror_job *job = &mirror->jobs[i];
         job_tasks_done(&job->tasks);
         code = job_tasks_read(mirror, &mirror->source, job->name, true, &job->tasks);
         if (code || !job->tasks.running)
@@ -177,7 +177,7 @@ static bool is_ahead(const struct job_tasks *one, const struct job_tasks *other)
 }
 
 /* Clear *stopped unless the processor has been stopped at the source since jobs_look. */
-static int check_source(struct mirror *mirror, const struct job *job, bool *stopped)
+static int check_source(struct mirror *mirror, const struct mirror_job *job, bool *stopped)
 {
     struct job_tasks now = { 0 };
     int code = job->tasks.running ? EXIT_DONE
@@ -190,7 +190,7 @@ static int check_source(struct mirror *mirror, const struct job *job, bool *stop
 }
 
 /* Set *continued if the processor has continued at the target after an earlier move. */
-static int check_target(struct mirror *mirror, const struct job *job, bool *continued)
+static int check_target(struct mirror *mirror, const struct mirror_job *job, bool *continued)
 {
     struct job_tasks there = { 0 };
     int code = job_tasks_read(mirror, &mirror->target, job->name, false, &there);
@@ -206,7 +206,7 @@ static int check_target(struct mirror *mirror, const struct job *job, bool *cont
     return code;
 }
 
-static int translate_job(struct mirror *mirror, struct job *job)
+static int translate_job(struct mirror *mirror, struct mirror_job *job)
 {
     int code = EXIT_DONE;
 
@@ -215,7 +215,7 @@ static int translate_job(struct mirror *mirror, struct job *job)
     return code;
 }
 
-static void report_moved(const struct mirror *mirror, const struct job *job)
+static void report_moved(const struct mirror *mirror, const struct mirror_job *job)
 {
     mirror_report(mirror, json_pack("{s:s, s:s}", "event", "moved", "processor", job->name),
         "%s has moved; continue it with: millrace process %s %s", job->name,

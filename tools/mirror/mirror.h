@@ -77,7 +77,7 @@ struct job_tasks {
 };
 
 /* A processor that is to be moved. */
-struct job {
+struct mirror_job {
     char *name;
     struct job_tasks tasks; /* at the source, as jobs_look has seen them */
 };
@@ -91,7 +91,7 @@ struct mirror {
     rd_kafka_queue_t *queue; /* the records of all partitions of the source */
     struct mirror_topic *topics;
     size_t topic_count, topic_capacity;
-    struct job *jobs;
+    struct mirror_job *jobs;
     size_t job_count, job_capacity;
     int64_t batch_size; /* all topics of the target accept record batches of this size */
     bool in_transaction;

@@ -42,7 +42,7 @@ int side_open_reader(struct side *side, struct session *session, const char *wai
 int side_control(
     struct side *side, const char *method, const char *path, json_t *body, json_t **ret)
 {
-    struct control control = { .socket = side->socket,
+    struct control_socket control = { .socket = side->socket,
         .timeout_s = session_timeout_ms(&side->admin) / 1000 };
     int code = control_request(&control, method, path, body, ret);
 

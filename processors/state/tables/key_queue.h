@@ -25,12 +25,12 @@ struct key_window {
 };
 
 struct key_queue {
-    struct store *store;
+    struct state_store *store;
     /* Find the first window of a key. Returns false if the key has no windows. */
-    bool (*find)(struct store *store, struct kv_handle handle, struct key_window *ret);
+    bool (*find)(struct state_store *store, struct kv_handle handle, struct key_window *ret);
     /* Load into the cache what `find` will need for a key. Called twice: first, and again with
      * `soon`. NULL: the store can't do this. */
-    void (*prefetch)(const struct store *store, struct kv_handle handle, bool soon);
+    void (*prefetch)(const struct state_store *store, struct kv_handle handle, bool soon);
     /* Each key has an item here, or is in `due`. The time of the item is not after the closing time
      * of the key's first window. */
     struct row_queue closing;

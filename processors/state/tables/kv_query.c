@@ -55,7 +55,7 @@ static void return_row(struct store_read *read, const struct store_row *row, voi
     read->each(read, &found);
 }
 
-void kv_read_rows(struct store *store, struct store_read *read)
+void kv_read_rows(struct state_store *store, struct store_read *read)
 {
     kv_table_query(container_of(store, struct kv_table, store), read, return_row, NULL);
 }

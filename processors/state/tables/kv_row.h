@@ -152,7 +152,7 @@ void kv_order_done(struct kv_table *table);
 /* ---- kv_query.c ------------------------------------------------------------------------------ */
 
 /* See struct store_ops. */
-void kv_read_rows(struct store *store, struct store_read *read);
+void kv_read_rows(struct state_store *store, struct store_read *read);
 
 /* ---- kv_expire.c ----------------------------------------------------------------------------- */
 

@@ -391,43 +391,43 @@ struct bytes kv_table_get(const struct kv_table *table, struct bytes key, int64_
     return row ? value_at(table, row, now) : (struct bytes){ NULL, 0 };
 }
 
-static struct kv_table *table_of(struct store *store)
+static struct kv_table *table_of(struct state_store *store)
 {
     return container_of(store, struct kv_table, store);
 }
 
-static void ops_destroy(struct store *store)
+static void ops_destroy(struct state_store *store)
 {
     kv_table_done(table_of(store));
     mem_free(store);
 }
 
-static void ops_each_change(struct store *store, store_row_fn *each, void *context)
+static void ops_each_change(struct state_store *store, store_row_fn *each, void *context)
 {
     kv_table_each_change(table_of(store), each, context);
 }
 
-static void ops_clear_changes(struct store *store)
+static void ops_clear_changes(struct state_store *store)
 {
     kv_table_clear_changes(table_of(store));
 }
 
-static int ops_restore(struct store *store, const struct store_row *row, int64_t offset)
+static int ops_restore(struct state_store *store, const struct store_row *row, int64_t offset)
 {
     return kv_restore(table_of(store), row, offset);
 }
 
-static int64_t ops_changelog_start(const struct store *store)
+static int64_t ops_changelog_start(const struct state_store *store)
 {
     return kv_table_changelog_start(container_of_const(store, struct kv_table, store));
 }
 
-static void ops_expire(struct store *store, int64_t time)
+static void ops_expire(struct state_store *store, int64_t time)
 {
     kv_table_expire(table_of(store), time);
 }
 
-static void ops_prefetch(const struct store *store, const struct bytes *keys, size_t count)
+static void ops_prefetch(const struct state_store *store, const struct bytes *keys, size_t count)
 {
     kv_table_prefetch(container_of_const(store, struct kv_table, store), keys, count);
 }

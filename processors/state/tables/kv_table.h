@@ -82,11 +82,11 @@ struct kv_leaf;
 struct kv_age;
 
 struct kv_table {
-    struct store store; /* must be the first member */
-    int64_t ttl_ms;     /* 0: rows live for ever */
-    int64_t now;        /* the greatest time for which rows were dropped */
-    size_t count;       /* number of rows, with those that this write batch deletes */
-    struct blocks rows; /* the memory of the rows: see kv_row.h */
+    struct state_store store; /* must be the first member */
+    int64_t ttl_ms;           /* 0: rows live for ever */
+    int64_t now;              /* the greatest time for which rows were dropped */
+    size_t count;             /* number of rows, with those that this write batch deletes */
+    struct blocks rows;       /* the memory of the rows: see kv_row.h */
     struct kv_index index;
     size_t row_bytes;    /* size of the changelog, if it had one record for each row */
     uint64_t generation; /* incremented by every change, which ends all open scans */

@@ -82,7 +82,7 @@ static void write_old_rows(struct timed_table *table, store_row_fn *each, void *
     }
 }
 
-void timed_each_change(struct store *store, store_row_fn *each, void *context)
+void timed_each_change(struct state_store *store, store_row_fn *each, void *context)
 {
     struct timed_table *table = timed_table_of(store);
     for (row_ref ref = table->dirty; ref; ref = row_log_next(&table->log, ref))
@@ -105,7 +105,7 @@ static int replace_row(struct timed_table *table, struct timed_slot *slot, row_r
     return 0;
 }
 
-void timed_clear_changes(struct store *store)
+void timed_clear_changes(struct state_store *store)
 {
     struct timed_table *table = timed_table_of(store);
     for (size_t i = 0; i < table->again_count; i++) {
@@ -123,7 +123,7 @@ void timed_clear_changes(struct store *store)
     timed_changed(table);
 }
 
-int timed_restore(struct store *store, const struct store_row *record, int64_t offset)
+int timed_restore(struct state_store *store, const struct store_row *record, int64_t offset)
 {
     enum { TIME_AND_NUMBER = 12 };
     struct timed_table *table = timed_table_of(store);
@@ -150,7 +150,7 @@ int timed_restore(struct store *store, const struct store_row *record, int64_t o
     return r;
 }
 
-int64_t timed_changelog_start(const struct store *store)
+int64_t timed_changelog_start(const struct state_store *store)
 {
     const struct row_log *log = &container_of_const(store, struct timed_table, store)->log;
     return log->row_count ? log->segments[log->first].offset : INT64_MAX;

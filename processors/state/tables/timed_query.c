@@ -121,7 +121,7 @@ static bool read_values(const struct timed_table *table, row_ref root, struct st
     return true;
 }
 
-void timed_query(struct store *store, struct store_read *read)
+void timed_query(struct state_store *store, struct store_read *read)
 {
     const struct timed_table *table = timed_table_of(store);
     row_ref root;

@@ -253,7 +253,7 @@ static void check_segment(struct timed_table *table, uint32_t index, int64_t tim
     }
 }
 
-static void ops_expire(struct store *store, int64_t time)
+static void ops_expire(struct state_store *store, int64_t time)
 {
     struct timed_table *table = timed_table_of(store);
     struct row_log *log = &table->log;
@@ -278,7 +278,7 @@ static void ops_expire(struct store *store, int64_t time)
 
 /* ---- the interface for tasks ----------------------------------------------------------------- */
 
-static void ops_destroy(struct store *store)
+static void ops_destroy(struct state_store *store)
 {
     struct timed_table *table = timed_table_of(store);
     timed_keys_done(table);
@@ -320,7 +320,7 @@ struct timed_table *timed_table_create(int64_t ttl_ms, bool table, struct undo_l
     return created;
 }
 
-struct store *timed_table_store(struct timed_table *table)
+struct state_store *timed_table_store(struct timed_table *table)
 {
     return &table->store;
 }

@@ -28,7 +28,7 @@ struct timed_slot {
 };
 
 struct timed_table {
-    struct store store; /* must be the first member */
+    struct state_store store; /* must be the first member */
     int64_t ttl_ms;
     bool table;
     struct row_log log;
@@ -49,7 +49,7 @@ struct timed_table {
 
 /* Create an empty table. ttl_ms must not be 0. */
 struct timed_table *timed_table_create(int64_t ttl_ms, bool table, struct undo_log *undo_log);
-struct store *timed_table_store(struct timed_table *table);
+struct state_store *timed_table_store(struct timed_table *table);
 
 /* Add a value at row->time. Key and value may point into this table. Returns -EINVAL if the key is
  * null or too long, the value is too long, or the time is not valid; -ENOSPC if the table has 32
@@ -81,7 +81,7 @@ bool timed_scan_next(struct timed_scan *scan, struct store_row *ret);
 
 /* ---- shared by timed_table.c, timed_scan.c and timed_changelog.c ----------------------------- */
 
-static inline struct timed_table *timed_table_of(struct store *store)
+static inline struct timed_table *timed_table_of(struct state_store *store)
 {
     return container_of(store, struct timed_table, store);
 }
@@ -107,10 +107,10 @@ void timed_keys_remove(struct timed_table *table, struct bytes key);
 void timed_keys_done(struct timed_table *table);
 
 /* See struct store_ops. */
-void timed_each_change(struct store *store, store_row_fn *each, void *context);
-void timed_clear_changes(struct store *store);
-int timed_restore(struct store *store, const struct store_row *record, int64_t offset);
-int64_t timed_changelog_start(const struct store *store);
-void timed_query(struct store *store, struct store_read *read);
+void timed_each_change(struct state_store *store, store_row_fn *each, void *context);
+void timed_clear_changes(struct state_store *store);
+int timed_restore(struct state_store *store, const struct store_row *record, int64_t offset);
+int64_t timed_changelog_start(const struct state_store *store);
+void timed_query(struct state_store *store, struct store_read *read);
 
 #endif

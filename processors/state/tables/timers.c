@@ -242,17 +242,17 @@ bool task_timers_take(
 
 /* ---- the interface for tasks ----------------------------------------------------------------- */
 
-static struct task_timers *timers_of(struct store *store)
+static struct task_timers *timers_of(struct state_store *store)
 {
     return container_of(store, struct task_timers, rows.store);
 }
 
-struct store *task_timers_store(struct task_timers *timers)
+struct state_store *task_timers_store(struct task_timers *timers)
 {
     return &timers->rows.store;
 }
 
-static void ops_destroy(struct store *store)
+static void ops_destroy(struct state_store *store)
 {
     struct task_timers *timers = timers_of(store);
     for (size_t i = 0; i < TIMER_CLOCKS; i++)
@@ -262,12 +262,12 @@ static void ops_destroy(struct store *store)
     timers->rows_ops->destroy(store); /* frees `timers`, too */
 }
 
-static void ops_each_change(struct store *store, store_row_fn *each, void *context)
+static void ops_each_change(struct state_store *store, store_row_fn *each, void *context)
 {
     timers_of(store)->rows_ops->each_change(store, each, context);
 }
 
-static void ops_clear_changes(struct store *store)
+static void ops_clear_changes(struct state_store *store)
 {
     timers_of(store)->rows_ops->clear_changes(store);
 }
@@ -282,7 +282,7 @@ static bool is_timer(const struct store_row *row)
     return !row->value.data || (row->value.len == sizeof(int64_t) && time_of(row) != MR_NEVER);
 }
 
-static int ops_restore(struct store *store, const struct store_row *row, int64_t offset)
+static int ops_restore(struct state_store *store, const struct store_row *row, int64_t offset)
 {
     struct task_timers *timers = timers_of(store);
     int r = is_timer(row) ? timers->rows_ops->restore(store, row, offset) : -EBADMSG;
@@ -293,7 +293,7 @@ static int ops_restore(struct store *store, const struct store_row *row, int64_t
     return 0;
 }
 
-static int64_t ops_changelog_start(const struct store *store)
+static int64_t ops_changelog_start(const struct state_store *store)
 {
     return container_of_const(store, struct task_timers, rows.store)
         ->rows_ops->changelog_start(store);
@@ -310,7 +310,7 @@ static void read_row(struct store_read *read, const struct store_row *row, void 
     read->each(read, &found);
 }
 
-static void ops_read(struct store *store, struct store_read *read)
+static void ops_read(struct state_store *store, struct store_read *read)
 {
     struct bytes key = read->key;
     read->key = bytes_of(NULL, 0); /* the key of a row is the name of its timer */

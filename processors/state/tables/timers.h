@@ -26,7 +26,7 @@ struct timer_entry {
 
 /* Create an empty store. */
 struct task_timers *task_timers_create(struct undo_log *undo_log);
-struct store *task_timers_store(struct task_timers *timers);
+struct state_store *task_timers_store(struct task_timers *timers);
 /* Set or move a timer; `at` MR_NEVER removes it. Returns -EINVAL if the clock does not exist, or if
  * the key is longer than TIMER_KEY_MAX. */
 int task_timers_set(struct task_timers *timers, const struct timer_entry *timer) MUST_CHECK;

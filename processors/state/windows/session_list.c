@@ -9,7 +9,7 @@ bool session_list_is_valid(struct bytes list)
     size_t open = 0;
     bool outdated = false;
     for (size_t at = 0; at < list.len;) {
-        const struct session *session = (const struct session *)(list.data + at);
+        const struct window_session *session = (const struct window_session *)(list.data + at);
         if (list.len - at < sizeof(*session) || list.len - at < session_size(session))
             return false;
         if (session->start < 0 || session->start > session->last || session->last > TASK_TIME_MAX ||
@@ -27,9 +27,9 @@ bool session_list_is_valid(struct bytes list)
     return open > 0;
 }
 
-static void append(struct out *list, const struct session *session, struct bytes acc)
+static void append(struct out *list, const struct window_session *session, struct bytes acc)
 {
-    struct session head = *session;
+    struct window_session head = *session;
     head.acc_len = (uint32_t)acc.len;
     size_t size = session_size(&head);
     uint8_t *to = out_add(list, size);
@@ -42,24 +42,24 @@ static void append(struct out *list, const struct session *session, struct bytes
 /* ---- adding a record ------------------------------------------------------------------------- */
 
 /* Combine a value into that of a session: its number, or the accumulator in `to`. */
-static int combine(const mr_store_decl *decl, struct session *session, struct out *to, bool first,
-    int64_t number, struct bytes acc)
+static int combine(const mr_store_decl *decl, struct window_session *session, struct out *to,
+    bool first, int64_t number, struct bytes acc)
 {
     return decl->kind == MR_STORE_WINDOW
                ? window_acc_merge(decl, to, first, acc)
                : window_number_add(decl->kind, &session->number, number, first);
 }
 
-static bool has_same_limits(const struct session *one, const struct session *other)
+static bool has_same_limits(const struct window_session *one, const struct window_session *other)
 {
     return one->start == other->start && one->last == other->last;
 }
 
 /* Return whether `session` came from the same old key as the session that `migrate` adds. */
 static bool is_neighbour(
-    const struct session *added, struct bytes old, const struct session *session)
+    const struct window_session *added, struct bytes old, const struct window_session *session)
 {
-    const struct session *next = session_first(old);
+    const struct window_session *next = session_first(old);
     while (next && !has_same_limits(next, added) && !has_same_limits(next, session))
         next = session_next(old, next);
     return next && !has_same_limits(next, added);
@@ -68,13 +68,13 @@ static bool is_neighbour(
 /* Return whether a record or an old session joins a session. Old sessions of one key can be close
  * to each other and still apart, because one had ended for the partition of the other's records.
  * They stay apart. */
-static bool joins(
-    const struct window_store *store, const struct window_add *add, const struct session *session)
+static bool joins(const struct window_store *store, const struct window_add *add,
+    const struct window_session *session)
 {
     const struct window_old *old = add->old;
     if (!old)
         return session_joins(&store->spec, add, session);
-    const struct session added = { .start = add->time, .last = old->last };
+    const struct window_session added = { .start = add->time, .last = old->last };
     if (old->state == SESSION_OUTDATED || session->state == SESSION_OUTDATED)
         return old->state == session->state && has_same_limits(&added, session);
     int64_t before = added.start - session->last, after = session->start - added.last;
@@ -85,12 +85,13 @@ static bool joins(
 
 /* Compute the session that consists of the record and the sessions that it joins. */
 static int join(const struct window_store *store, struct bytes list, const struct window_add *add,
-    struct session *joined, struct out *acc)
+    struct window_session *joined, struct out *acc)
 {
     const struct window_old *old = add->old;
     bool first = true;
-    *joined = (struct session){ .start = add->time, .last = old ? old->last : add->time };
-    for (const struct session *next = session_first(list); next; next = session_next(list, next)) {
+    *joined = (struct window_session){ .start = add->time, .last = old ? old->last : add->time };
+    for (const struct window_session *next = session_first(list); next;
+         next = session_next(list, next)) {
         if (!joins(store, add, next))
             continue;
         int r = combine(store->decl, joined, acc, first, next->number, session_acc(next));
@@ -112,13 +113,14 @@ static int join(const struct window_store *store, struct bytes list, const struc
 int session_list_add(const struct window_store *store, struct bytes list,
     const struct window_add *add, struct out *acc, struct out *ret)
 {
-    struct session joined;
+    struct window_session joined;
     bool written = false;
     acc->len = ret->len = 0;
     int r = join(store, list, add, &joined, acc);
     if (r || (joined.state == SESSION_OUTDATED && !list.len))
         return r;
-    for (const struct session *next = session_first(list); next; next = session_next(list, next)) {
+    for (const struct window_session *next = session_first(list); next;
+         next = session_next(list, next)) {
         if (joins(store, add, next))
             continue;
         if (!written && joined.state != SESSION_OUTDATED &&
@@ -130,15 +132,16 @@ int session_list_add(const struct window_store *store, struct bytes list,
     }
     if (!written)
         append(ret, &joined, bytes_of(acc->data, acc->len));
-    for (const struct session *next = session_first(list); next; next = session_next(list, next)) {
-        struct session outdated = *next;
+    for (const struct window_session *next = session_first(list); next;
+         next = session_next(list, next)) {
+        struct window_session outdated = *next;
         outdated.state = SESSION_OUTDATED;
         if (next->state == SESSION_REPORTED && joins(store, add, next))
             append(ret, &outdated, session_acc(next));
     }
     if (add->old && add->old->state == SESSION_REPORTED && joined.state != SESSION_REPORTED)
         append(ret,
-            &(struct session){ add->time, add->old->last, add->number, SESSION_OUTDATED, 0 },
+            &(struct window_session){ add->time, add->old->last, add->number, SESSION_OUTDATED, 0 },
             add->acc);
     return 0;
 }
@@ -147,15 +150,16 @@ int session_list_add(const struct window_store *store, struct bytes list,
 
 bool session_list_has_changes(struct bytes list)
 {
-    const struct session *session = session_first(list);
+    const struct window_session *session = session_first(list);
     while (session && session->state == SESSION_REPORTED)
         session = session_next(list, session);
     return session != NULL;
 }
 
-const struct session *session_find_gone(struct bytes list, const struct session *open)
+const struct window_session *session_find_gone(struct bytes list, const struct window_session *open)
 {
-    for (const struct session *old = session_first(list); old; old = session_next(list, old)) {
+    for (const struct window_session *old = session_first(list); old;
+         old = session_next(list, old)) {
         if (old->state == SESSION_OUTDATED && old->start >= open->start &&
             old->last <= open->last && (old->start != open->start || old->last != open->last))
             return old;
@@ -163,14 +167,14 @@ const struct session *session_find_gone(struct bytes list, const struct session 
     return NULL;
 }
 
-static bool has_limits(const struct session *session, const struct window_id *id)
+static bool has_limits(const struct window_session *session, const struct window_id *id)
 {
     return session->start == id->start && session->last == id->end - 1;
 }
 
-const struct session *session_find(struct bytes list, const struct window_id *id)
+const struct window_session *session_find(struct bytes list, const struct window_id *id)
 {
-    const struct session *session = session_first(list);
+    const struct window_session *session = session_first(list);
     while (session && !has_limits(session, id))
         session = session_next(list, session);
     return session;
@@ -180,8 +184,9 @@ void session_list_settle(struct bytes list, const struct window_id *id, bool kee
 {
     bool open = false;
     ret->len = 0;
-    for (const struct session *next = session_first(list); next; next = session_next(list, next)) {
-        struct session kept = *next;
+    for (const struct window_session *next = session_first(list); next;
+         next = session_next(list, next)) {
+        struct window_session kept = *next;
         if (has_limits(next, id)) {
             if (!keep || next->state == SESSION_OUTDATED)
                 continue;

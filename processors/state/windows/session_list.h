@@ -20,7 +20,7 @@ enum session_state {
     SESSION_OUTDATED,   /* no open session: an early result whose session has changed since */
 };
 
-struct session {
+struct window_session {
     int64_t start, last; /* times of its first and its last record */
     int64_t number;      /* in stores of numbers */
     uint32_t state;      /* SESSION_* */
@@ -30,28 +30,29 @@ struct session {
 
 enum { SESSION_ALIGNMENT = 8 };
 
-static inline size_t session_size(const struct session *session)
+static inline size_t session_size(const struct window_session *session)
 {
     return sizeof(*session) + ((size_t)session->acc_len + SESSION_ALIGNMENT - 1) /
                                   SESSION_ALIGNMENT * SESSION_ALIGNMENT;
 }
 
-static inline struct bytes session_acc(const struct session *session)
+static inline struct bytes session_acc(const struct window_session *session)
 {
     return bytes_of(session->acc, session->acc_len);
 }
 
 /* Return the first element, or NULL if the list is empty. */
-static inline const struct session *session_first(struct bytes list)
+static inline const struct window_session *session_first(struct bytes list)
 {
-    return list.len ? (const struct session *)list.data : NULL;
+    return list.len ? (const struct window_session *)list.data : NULL;
 }
 
 /* Return the element after `session`, or NULL at the end. */
-static inline const struct session *session_next(struct bytes list, const struct session *session)
+static inline const struct window_session *session_next(
+    struct bytes list, const struct window_session *session)
 {
     const uint8_t *next = (const uint8_t *)session + session_size(session);
-    return next < bytes_end(list) ? (const struct session *)next : NULL;
+    return next < bytes_end(list) ? (const struct window_session *)next : NULL;
 }
 
 /* Return the watermark at which a session closes whose last record has this time. */
@@ -61,8 +62,8 @@ static inline int64_t session_closes(const struct window_spec *spec, int64_t las
 }
 
 /* Return whether a record joins the session. */
-static inline bool session_joins(
-    const struct window_spec *spec, const struct window_add *add, const struct session *session)
+static inline bool session_joins(const struct window_spec *spec, const struct window_add *add,
+    const struct window_session *session)
 {
     return session->state != SESSION_OUTDATED && add->time >= session->start - spec->size_ms &&
            add->time <= session->last + spec->size_ms &&
@@ -81,9 +82,10 @@ int session_list_add(const struct window_store *store, struct bytes list,
 bool session_list_has_changes(struct bytes list);
 /* Return an outdated result that is contained in the open session, but has other limits; or NULL.
  * (If it has the same limits, the next result of the session replaces it.) */
-const struct session *session_find_gone(struct bytes list, const struct session *open);
+const struct window_session *session_find_gone(
+    struct bytes list, const struct window_session *open);
 /* Return the element with the limits of `id`. */
-const struct session *session_find(struct bytes list, const struct window_id *id);
+const struct window_session *session_find(struct bytes list, const struct window_id *id);
 /* Write the list to `ret` without the session or the outdated result `id`. If `keep` is set, the
  * session stays as SESSION_REPORTED. *ret is empty if no open session is left. */
 void session_list_settle(struct bytes list, const struct window_id *id, bool keep, struct out *ret);

@@ -44,7 +44,7 @@ static struct sessions *sessions_of(struct window_store *store)
     return container_of(store, struct sessions, base);
 }
 
-static int64_t closing_time(const struct sessions *sessions, const struct session *session)
+static int64_t closing_time(const struct sessions *sessions, const struct window_session *session)
 {
     return session_closes(&sessions->base.spec, session->last);
 }
@@ -59,18 +59,18 @@ static void update_bytes(struct sessions *sessions)
 }
 
 /* Find the first session of a key: see key_queue.h. */
-static bool find_window(struct store *store, struct kv_handle handle, struct key_window *ret)
+static bool find_window(struct state_store *store, struct kv_handle handle, struct key_window *ret)
 {
     struct sessions *sessions = container_of(store, struct sessions, base.store);
     struct store_row row;
     if (!kv_table_row(&sessions->rows, handle, &row))
         return false;
-    const struct session *first = session_first(row.value);
+    const struct window_session *first = session_first(row.value);
     *ret = (struct key_window){ closing_time(sessions, first), first->start, row.key, handle };
     return true;
 }
 
-static void prefetch_window(const struct store *store, struct kv_handle handle, bool soon)
+static void prefetch_window(const struct state_store *store, struct kv_handle handle, bool soon)
 {
     const struct sessions *sessions = container_of_const(store, struct sessions, base.store);
     kv_table_prefetch_handle(&sessions->rows, handle, soon);
@@ -102,7 +102,7 @@ static void queue_unreported(struct sessions *sessions, struct bytes key)
 static bool only_grows(
     const struct sessions *sessions, struct bytes list, const struct window_add *add)
 {
-    const struct session *session = session_first(list);
+    const struct window_session *session = session_first(list);
     return list.len == sizeof(*session) && sessions->base.decl->kind != MR_STORE_WINDOW &&
            session->state == SESSION_UNREPORTED && add->time >= session->start &&
            session_joins(&sessions->base.spec, add, session);
@@ -112,7 +112,7 @@ static bool only_grows(
 static int grow(struct sessions *sessions, struct kv_slot *slot, struct bytes list,
     const struct window_add *add)
 {
-    struct session session = *session_first(list);
+    struct window_session session = *session_first(list);
     int r = window_number_add(sessions->base.decl->kind, &session.number, add->number, false);
     if (r)
         return r;
@@ -159,7 +159,7 @@ static int ops_add(struct window_store *store, const struct window_add *add)
 
 /* Return the id of a session, or of an outdated result. */
 static struct window_id window_id(const struct sessions *sessions, struct kv_handle handle,
-    const struct store_row *row, const struct session *session)
+    const struct store_row *row, const struct window_session *session)
 {
     return (struct window_id){ .start = session->start,
         .end = session->last + 1,
@@ -186,8 +186,8 @@ static bool ops_due(struct window_store *store, int64_t watermark, struct window
     if (!key_queue_due(&sessions->queue, watermark, &window) ||
         !kv_table_row(&sessions->rows, window.handle, &row))
         return false;
-    const struct session *first = session_first(row.value);
-    const struct session *gone = session_find_gone(row.value, first);
+    const struct window_session *first = session_first(row.value);
+    const struct window_session *gone = session_find_gone(row.value, first);
     *ret = window_id(sessions, window.handle, &row, gone ? gone : first);
     ret->closes = window.closes;
     return true;
@@ -245,10 +245,11 @@ static int64_t ops_next_due(struct window_store *store)
 /* ---- early results --------------------------------------------------------------------------- */
 
 /* Find the first unreported change of a row: an outdated result that is gone, or a session. */
-static const struct session *find_change(struct bytes list)
+static const struct window_session *find_change(struct bytes list)
 {
-    for (const struct session *next = session_first(list); next; next = session_next(list, next)) {
-        const struct session *gone = session_find_gone(list, next);
+    for (const struct window_session *next = session_first(list); next;
+         next = session_next(list, next)) {
+        const struct window_session *gone = session_find_gone(list, next);
         if (gone)
             return gone;
         if (next->state == SESSION_UNREPORTED)
@@ -263,7 +264,7 @@ static bool find_unreported(struct sessions *sessions, struct window_id *ret)
     while ((first = row_queue_first(&sessions->unreported))) {
         struct store_row row;
         bool exists = kv_table_row(&sessions->rows, first->row, &row);
-        const struct session *change = exists ? find_change(row.value) : NULL;
+        const struct window_session *change = exists ? find_change(row.value) : NULL;
         if (change) {
             *ret = window_id(sessions, first->row, &row, change);
             return true;
@@ -314,7 +315,7 @@ static void ops_read(
     struct sessions *sessions = sessions_of(store);
     struct store_row row;
     bool exists = kv_table_row(&sessions->rows, id->row, &row);
-    const struct session *session = exists ? session_find(row.value, id) : NULL;
+    const struct window_session *session = exists ? session_find(row.value, id) : NULL;
     CHECK(session);
     mem_grow(ret->rows, &ret->capacity, 1);
     ret->count = 1;
@@ -343,12 +344,12 @@ static const struct window_ops window_ops = {
 
 /* ---- the changelog --------------------------------------------------------------------------- */
 
-static struct sessions *of_store(struct store *store)
+static struct sessions *of_store(struct state_store *store)
 {
     return container_of(store, struct sessions, base.store);
 }
 
-static void ops_destroy(struct store *store)
+static void ops_destroy(struct state_store *store)
 {
     struct sessions *sessions = of_store(store);
     kv_table_done(&sessions->rows);
@@ -359,24 +360,24 @@ static void ops_destroy(struct store *store)
     mem_free(sessions);
 }
 
-static void ops_each_change(struct store *store, store_row_fn *each, void *context)
+static void ops_each_change(struct state_store *store, store_row_fn *each, void *context)
 {
-    struct store *rows = &of_store(store)->rows.store;
+    struct state_store *rows = &of_store(store)->rows.store;
     rows->log_next = store->log_next;
     rows->ops->each_change(rows, each, context);
 }
 
-static void ops_clear_changes(struct store *store)
+static void ops_clear_changes(struct state_store *store)
 {
-    struct store *rows = &of_store(store)->rows.store;
+    struct state_store *rows = &of_store(store)->rows.store;
     rows->ops->clear_changes(rows);
     update_bytes(of_store(store));
 }
 
-static int ops_restore(struct store *store, const struct store_row *row, int64_t offset)
+static int ops_restore(struct state_store *store, const struct store_row *row, int64_t offset)
 {
     struct sessions *sessions = of_store(store);
-    struct store *rows = &sessions->rows.store;
+    struct state_store *rows = &sessions->rows.store;
     int r = rows->ops->restore(rows, row, offset);
     if (r || !row->value.data)
         return r;
@@ -390,9 +391,9 @@ static int ops_restore(struct store *store, const struct store_row *row, int64_t
     return 0;
 }
 
-static int64_t ops_changelog_start(const struct store *store)
+static int64_t ops_changelog_start(const struct state_store *store)
 {
-    const struct store *rows = &((const struct sessions *)store)->rows.store;
+    const struct state_store *rows = &((const struct sessions *)store)->rows.store;
     return rows->ops->changelog_start(rows);
 }
 
@@ -400,7 +401,7 @@ static int64_t ops_changelog_start(const struct store *store)
 static void read_row(struct store_read *read, const struct store_row *row, void *context)
 {
     const struct sessions *sessions = context;
-    const struct session *next = session_first(row->value);
+    const struct window_session *next = session_first(row->value);
     for (; next; next = session_next(row->value, next)) {
         bool at_time =
             read->time == READ_ALL_TIMES || (next->start <= read->time && read->time <= next->last);
@@ -419,12 +420,12 @@ static void read_row(struct store_read *read, const struct store_row *row, void 
     }
 }
 
-static void ops_prefetch(const struct store *store, const struct bytes *keys, size_t count)
+static void ops_prefetch(const struct state_store *store, const struct bytes *keys, size_t count)
 {
     kv_table_prefetch(&((const struct sessions *)store)->rows, keys, count);
 }
 
-static void ops_read_rows(struct store *store, struct store_read *read)
+static void ops_read_rows(struct state_store *store, struct store_read *read)
 {
     struct sessions *sessions = of_store(store);
     kv_table_query(&sessions->rows, read, read_row, sessions);

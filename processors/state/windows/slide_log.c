@@ -32,7 +32,7 @@ enum {
     REWRITE_KEYS_FACTOR = 16, /* keys to visit for each changed key */
 };
 
-static struct slides *slides_of(struct store *store)
+static struct slides *slides_of(struct state_store *store)
 {
     return container_of(store, struct slides, base.store);
 }
@@ -96,7 +96,7 @@ void slides_log_begin_batch(struct slides *slides)
         slides->rewrite.active = false;
 }
 
-static int64_t ops_changelog_start(const struct store *store)
+static int64_t ops_changelog_start(const struct state_store *store)
 {
     const struct slides *slides = container_of_const(store, struct slides, base.store);
     int64_t start = INT64_MAX;
@@ -259,7 +259,7 @@ static void rewrite_old_points(struct writer *writer, struct slides *slides)
 
 /* ---- the interface for tasks ----------------------------------------------------------------- */
 
-static void ops_destroy(struct store *store)
+static void ops_destroy(struct state_store *store)
 {
     struct slides *slides = slides_of(store);
     slide_keys_done(&slides->keys);
@@ -271,7 +271,7 @@ static void ops_destroy(struct store *store)
     mem_free(slides);
 }
 
-static void ops_each_change(struct store *store, store_row_fn *each, void *context)
+static void ops_each_change(struct state_store *store, store_row_fn *each, void *context)
 {
     struct slides *slides = slides_of(store);
     struct writer writer = { .each = each, .context = context };
@@ -281,7 +281,7 @@ static void ops_each_change(struct store *store, store_row_fn *each, void *conte
     out_done(&writer.key);
 }
 
-static void ops_clear_changes(struct store *store)
+static void ops_clear_changes(struct state_store *store)
 {
     struct slides *slides = slides_of(store);
     for (size_t i = 0; i < slides->changed_count; i++) {
@@ -333,7 +333,7 @@ static void restore_point(struct slides *slides, struct slide_key *key, int64_t 
     slides_log_point(slides, time, log_offset);
 }
 
-static int ops_restore(struct store *store, const struct store_row *row, int64_t offset)
+static int ops_restore(struct state_store *store, const struct store_row *row, int64_t offset)
 {
     struct slides *slides = slides_of(store);
     struct bytes name = row->key;

@@ -53,7 +53,7 @@ static bool read_results(struct slides *slides, struct slide_key *key, struct st
     return true;
 }
 
-void slides_query(struct store *store, struct store_read *read)
+void slides_query(struct state_store *store, struct store_read *read)
 {
     struct slides *slides = container_of(store, struct slides, base.store);
     const struct slide_keys *keys = &slides->keys;

@@ -102,7 +102,7 @@ int64_t slides_open_from(const struct slides *slides, const struct slide_key *ke
 }
 
 /* Find the first result of a key: see key_queue.h. */
-static bool find_window(struct store *store, struct kv_handle handle, struct key_window *ret)
+static bool find_window(struct state_store *store, struct kv_handle handle, struct key_window *ret)
 {
     struct slides *slides = container_of(store, struct slides, base.store);
     const struct slide_key *key = slide_keys_get(&slides->keys, handle);

@@ -97,7 +97,7 @@ void slides_mark_unreported(struct window_store *store);
 
 /* ---- slide_query.c --------------------------------------------------------------------------- */
 
-void slides_query(struct store *store, struct store_read *read);
+void slides_query(struct state_store *store, struct store_read *read);
 
 /* ---- slide_log.c ----------------------------------------------------------------------------- */
 

@@ -46,7 +46,7 @@ void windows_undo_dirty(struct windows *windows)
     windows->base.store.dirty_bytes -= ROW_OVERHEAD + entry->key_len;
 }
 
-void windows_clear_changes(struct store *store)
+void windows_clear_changes(struct state_store *store)
 {
     struct windows *windows = container_of(store, struct windows, base.store);
     for (size_t i = 0; i < windows->dirty_count; i++)
@@ -170,7 +170,7 @@ static void rewrite_old_slices(struct windows *windows, struct row_writer *write
         windows->rewrite_credit = 0; /* nothing is left to be written again */
 }
 
-void windows_each_change(struct store *store, store_row_fn *each, void *context)
+void windows_each_change(struct state_store *store, store_row_fn *each, void *context)
 {
     struct windows *windows = container_of(store, struct windows, base.store);
     uint8_t key[WINDOWS_KEY_MAX + KEY_SIZE];
@@ -183,7 +183,7 @@ void windows_each_change(struct store *store, store_row_fn *each, void *context)
     out_done(&writer.value);
 }
 
-int64_t windows_changelog_start(const struct store *store)
+int64_t windows_changelog_start(const struct state_store *store)
 {
     const struct windows *windows = container_of_const(store, struct windows, base.store);
     int64_t start = INT64_MAX;
@@ -256,7 +256,7 @@ static bool restore_values(
     return true;
 }
 
-int windows_restore(struct store *store, const struct store_row *row, int64_t offset)
+int windows_restore(struct state_store *store, const struct store_row *row, int64_t offset)
 {
     struct windows *windows = container_of(store, struct windows, base.store);
     struct bytes key = row->key;

@@ -145,7 +145,7 @@ static bool read_window(
     return true;
 }
 
-void windows_query(struct store *store, struct store_read *read)
+void windows_query(struct state_store *store, struct store_read *read)
 {
     const struct windows *windows = windows_of(container_of(store, struct window_store, store));
     const struct window_spec *spec = &windows->base.spec;

@@ -27,7 +27,7 @@ enum { WINDOWS_LATE = 1, WINDOWS_DUE = 2, WINDOWS_KEY_MAX = STORE_KEY_MAX };
 struct window_ops;
 
 struct window_store {
-    struct store store; /* must be the first member */
+    struct state_store store; /* must be the first member */
     const struct window_ops *ops;
     struct window_spec spec;
     const mr_store_decl *decl; /* its kind says how numbers are combined; `merge`, `data` */

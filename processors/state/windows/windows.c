@@ -374,7 +374,7 @@ static void advance(struct window_store *store, int64_t watermark)
 
 /* ---- create and destroy ---------------------------------------------------------------------- */
 
-static void destroy(struct store *store)
+static void destroy(struct state_store *store)
 {
     struct windows *windows = container_of(store, struct windows, base.store);
     for (size_t i = 0; i < windows->count; i++)

@@ -156,13 +156,14 @@ void windows_note_dirty(struct windows *windows, struct slice *slice, uint32_t s
 /* Remove the last change from `dirty`. */
 void windows_undo_dirty(struct windows *windows);
 /* See struct store_ops. */
-void windows_each_change(struct store *store, store_row_fn *each, void *context);
-void windows_clear_changes(struct store *store);
-int windows_restore(struct store *store, const struct store_row *row, int64_t offset) MUST_CHECK;
-int64_t windows_changelog_start(const struct store *store);
+void windows_each_change(struct state_store *store, store_row_fn *each, void *context);
+void windows_clear_changes(struct state_store *store);
+int windows_restore(
+    struct state_store *store, const struct store_row *row, int64_t offset) MUST_CHECK;
+int64_t windows_changelog_start(const struct state_store *store);
 
 /* ---- window_query.c -------------------------------------------------------------------------- */
 
-void windows_query(struct store *store, struct store_read *read);
+void windows_query(struct state_store *store, struct store_read *read);
 
 #endif

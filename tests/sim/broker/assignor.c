@@ -8,7 +8,7 @@ enum { NEWEST_VERSION = 3, VERSION_WITH_GENERATION = 2, NONCE_SIZE = 4 };
 /* ---- words ---- */
 
 static struct bytes encode(
-    struct cluster *cluster, const struct message *message, int16_t version, const void *body)
+    struct sim_cluster *cluster, const struct message *message, int16_t version, const void *body)
 {
     struct out out = { 0 };
     be_put16(out_add(&out, 2), (uint16_t)version);
@@ -21,7 +21,7 @@ static struct bytes encode(
 }
 
 static void decode(
-    struct cluster *cluster, struct bytes from, const struct message *message, void *body)
+    struct sim_cluster *cluster, struct bytes from, const struct message *message, void *body)
 {
     if (from.len < 2 || be_get16(from.data) > NEWEST_VERSION)
         cluster_fail(cluster, "other words than a member's, %zu bytes", from.len);
@@ -33,7 +33,7 @@ static void decode(
 
 /* Collect the partitions of one topic whose bits are set in `keys`. Returns their number. */
 static int32_t partitions_of(
-    struct cluster *cluster, uint32_t keys, int topic, int32_t **ret_partitions)
+    struct sim_cluster *cluster, uint32_t keys, int topic, int32_t **ret_partitions)
 {
     int32_t count = 0,
             *partitions = scratch_alloc(cluster, GROUP_MODEL_PARTITIONS * sizeof(*partitions));
@@ -46,7 +46,7 @@ static int32_t partitions_of(
 }
 
 static uint32_t keys_of(
-    struct cluster *cluster, struct bytes topic, const int32_t *partitions, int32_t count)
+    struct sim_cluster *cluster, struct bytes topic, const int32_t *partitions, int32_t count)
 {
     uint32_t keys = 0;
     for (int t = 0; t < GROUP_MODEL_TOPICS; t++) {
@@ -58,7 +58,7 @@ static uint32_t keys_of(
 }
 
 struct bytes subscription_encode(
-    struct cluster *cluster, const struct share *share, bool cooperative)
+    struct sim_cluster *cluster, const struct share *share, bool cooperative)
 {
     struct consumer_protocol_subscription words;
     int16_t version =
@@ -83,7 +83,7 @@ struct bytes subscription_encode(
     return encode(cluster, &consumer_protocol_subscription_message, version, &words);
 }
 
-void subscription_decode(struct cluster *cluster, struct bytes from, struct share *share)
+void subscription_decode(struct sim_cluster *cluster, struct bytes from, struct share *share)
 {
     struct consumer_protocol_subscription words;
     decode(cluster, from, &consumer_protocol_subscription_message, &words);
@@ -101,7 +101,7 @@ void subscription_decode(struct cluster *cluster, struct bytes from, struct shar
             words.owned_partitions[i].partitions, words.owned_partitions[i].partitions_count);
 }
 
-struct bytes assignment_encode(struct cluster *cluster, uint32_t nonce, uint32_t keys)
+struct bytes assignment_encode(struct sim_cluster *cluster, uint32_t nonce, uint32_t keys)
 {
     struct consumer_protocol_assignment words;
     uint8_t *data = scratch_alloc(cluster, NONCE_SIZE);
@@ -124,7 +124,7 @@ struct bytes assignment_encode(struct cluster *cluster, uint32_t nonce, uint32_t
 }
 
 void assignment_decode(
-    struct cluster *cluster, struct bytes from, uint32_t *ret_nonce, uint32_t *ret_keys)
+    struct sim_cluster *cluster, struct bytes from, uint32_t *ret_nonce, uint32_t *ret_keys)
 {
     struct consumer_protocol_assignment words;
     decode(cluster, from, &consumer_protocol_assignment_message, &words);
@@ -180,7 +180,7 @@ static int poorest(const struct share *shares, int count, int key)
 }
 
 void assign_partitions(
-    const struct cluster *cluster, struct share *shares, int count, bool cooperative)
+    const struct sim_cluster *cluster, struct share *shares, int count, bool cooperative)
 {
     uint32_t all = group_model_keys(cluster, ~0u), rest = all;
     int fair = (keys_count(all) + count - 1) / (count ? count : 1);

@@ -20,19 +20,19 @@ struct share {
 
 /* Encode a subscription into cluster->scratch, in a random version that has the fields it needs. */
 struct bytes subscription_encode(
-    struct cluster *cluster, const struct share *share, bool cooperative);
+    struct sim_cluster *cluster, const struct share *share, bool cooperative);
 /* Decode a subscription. Fails the run if it is not a subscription of a simulated member. */
-void subscription_decode(struct cluster *cluster, struct bytes from, struct share *share);
+void subscription_decode(struct sim_cluster *cluster, struct bytes from, struct share *share);
 /* Encode an assignment. nonce: a number that identifies the assignment of the leader. */
-struct bytes assignment_encode(struct cluster *cluster, uint32_t nonce, uint32_t keys);
+struct bytes assignment_encode(struct sim_cluster *cluster, uint32_t nonce, uint32_t keys);
 /* Decode an assignment. *ret_nonce 0: the broker computed the assignment. */
 void assignment_decode(
-    struct cluster *cluster, struct bytes from, uint32_t *ret_nonce, uint32_t *ret_keys);
+    struct sim_cluster *cluster, struct bytes from, uint32_t *ret_nonce, uint32_t *ret_keys);
 
 /* Distribute the partitions of all subscribed topics evenly over the subscribed members.
  * cooperative: partitions stay with their owner if possible. A partition that must move is assigned
  * to no member until its owner has revoked it (KIP-429). */
 void assign_partitions(
-    const struct cluster *cluster, struct share *shares, int count, bool cooperative);
+    const struct sim_cluster *cluster, struct share *shares, int count, bool cooperative);
 
 #endif

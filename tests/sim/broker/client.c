@@ -24,19 +24,19 @@ enum { ARENA_MAX = 64 << 20, IOV_MAX_COUNT = 6 };
 enum { CORRELATION_AT = 8 };
 static const int64_t ms_ns = CLOCK_NS_PER_MS;
 
-static int64_t lag(struct client *client)
+static int64_t lag(struct sim_client *client)
 {
     return 1 + (int64_t)random_below(&client->cluster->random, (uint64_t)client->lag_ns);
 }
 
-void *scratch_alloc(struct cluster *cluster, size_t size)
+void *scratch_alloc(struct sim_cluster *cluster, size_t size)
 {
     void *piece = arena_alloc(&cluster->scratch, size ? size : 1);
     CHECK(piece);
     return piece;
 }
 
-void *scratch_array(struct cluster *cluster, const struct struct_table *table, int32_t count)
+void *scratch_array(struct sim_cluster *cluster, const struct struct_table *table, int32_t count)
 {
     void *array = codec_array(&cluster->scratch, table, count);
     CHECK(array);
@@ -45,9 +45,9 @@ void *scratch_array(struct cluster *cluster, const struct struct_table *table, i
 
 /* ---- the end of a connection ---- */
 
-static void let_go(struct client *client)
+static void let_go(struct sim_client *client)
 {
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     memory_socket_close(&client->socket);
     event_cancel(cluster, &client->deliver);
     event_cancel(cluster, &client->collect);
@@ -55,7 +55,7 @@ static void let_go(struct client *client)
         cluster->totals->half_requests++;
 }
 
-void client_forget(struct client *client)
+void client_forget(struct sim_client *client)
 {
     if (client->socket.connection)
         return;
@@ -68,7 +68,7 @@ void client_forget(struct client *client)
     struct list *node;
     while ((node = list_pop(&client->calls))) {
         client->call_count--;
-        struct call *call = list_entry(node, struct call, link);
+        struct sim_call *call = list_entry(node, struct sim_call, link);
         client->cluster->moment++;
         call->answered(client, call, NULL);
     }
@@ -78,7 +78,7 @@ void client_forget(struct client *client)
 
 static void cut_fire(struct event *event)
 {
-    struct client *client = container_of(event, struct client, cut);
+    struct sim_client *client = container_of(event, struct sim_client, cut);
     if (client->socket.connection) {
         client->cluster->totals->resets++;
         cluster_log(client->cluster, "%s: cuts its connection", client->name);
@@ -87,15 +87,15 @@ static void cut_fire(struct event *event)
     client_forget(client);
 }
 
-void client_reset(struct client *client)
+void client_reset(struct sim_client *client)
 {
     event_set(client->cluster, &client->cut, 0);
 }
 
 /* Called when the broker closes the connection. The client notices this a little later. */
-static void closed(struct client *client)
+static void closed(struct sim_client *client)
 {
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     bool short_of_memory = !list_empty(&cluster->server.broker->memory_waiters) ||
                            broker_response_room(cluster->server.broker) == 0;
     let_go(client);
@@ -111,7 +111,7 @@ static void closed(struct client *client)
 /* ---- the network ---- */
 
 /* Choose how many of `len` bytes to transfer: a few, a part, or all. */
-static size_t piece(struct cluster *cluster, size_t len)
+static size_t piece(struct sim_cluster *cluster, size_t len)
 {
     switch (random_below(&cluster->random, 8)) {
     case 0: return 1 + random_below(&cluster->random, len < 16 ? len : 16);
@@ -123,8 +123,8 @@ static size_t piece(struct cluster *cluster, size_t len)
 
 static void deliver_fire(struct event *event)
 {
-    struct client *client = container_of(event, struct client, deliver);
-    struct cluster *cluster = client->cluster;
+    struct sim_client *client = container_of(event, struct sim_client, deliver);
+    struct sim_cluster *cluster = client->cluster;
     struct memory_socket *socket = &client->socket;
     size_t left = socket->unsent.len - socket->taken, taken = 0;
     if (!socket->connection || socket->paused || left == 0)
@@ -142,13 +142,13 @@ static void deliver_fire(struct event *event)
 
 static void wants_output(struct transport *transport)
 {
-    struct client *client = container_of(transport, struct client, socket.transport);
+    struct sim_client *client = container_of(transport, struct sim_client, socket.transport);
     event_set(client->cluster, &client->collect, lag(client));
 }
 
 static void pause(struct transport *transport, bool paused)
 {
-    struct client *client = container_of(transport, struct client, socket.transport);
+    struct sim_client *client = container_of(transport, struct sim_client, socket.transport);
     client->socket.paused = paused;
     client->cluster->totals->pauses += paused;
     if (!paused)
@@ -157,16 +157,16 @@ static void pause(struct transport *transport, bool paused)
 
 static void close_now(struct transport *transport)
 {
-    closed(container_of(transport, struct client, socket.transport));
+    closed(container_of(transport, struct sim_client, socket.transport));
 }
 
-static void response(struct client *client, struct bytes frame)
+static void response(struct sim_client *client, struct bytes frame)
 {
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     struct list *first = list_pop(&client->calls);
     if (!first)
         cluster_fail(cluster, "%s: a response without a request", client->name);
-    struct call *call = list_entry(first, struct call, link);
+    struct sim_call *call = list_entry(first, struct sim_call, link);
     struct reader reader = reader_of(frame);
     struct response_header header;
     client->call_count--;
@@ -185,7 +185,7 @@ static void response(struct client *client, struct bytes frame)
     arena_reset(&client->arena);
 }
 
-static void handle_responses(struct client *client)
+static void handle_responses(struct sim_client *client)
 {
     struct bytes frame;
     while (memory_socket_frame(&client->socket, &frame))
@@ -193,7 +193,7 @@ static void handle_responses(struct client *client)
 }
 
 /* Receive up to `most` bytes. Returns the number of received bytes. */
-static size_t collect(struct client *client, size_t most)
+static size_t collect(struct sim_client *client, size_t most)
 {
     size_t before = client->socket.received.len;
     size_t taken = memory_socket_read(&client->socket, most);
@@ -204,8 +204,8 @@ static size_t collect(struct client *client, size_t most)
 
 static void collect_fire(struct event *event)
 {
-    struct client *client = container_of(event, struct client, collect);
-    struct cluster *cluster = client->cluster;
+    struct sim_client *client = container_of(event, struct sim_client, collect);
+    struct sim_cluster *cluster = client->cluster;
     if (!client->socket.connection)
         return;
     if (!cluster->calm && !client->alone && cluster_chance(cluster, 1, 400)) {
@@ -223,9 +223,9 @@ static void collect_fire(struct event *event)
 
 /* ---- requests ---- */
 
-bool client_connect(struct client *client)
+bool client_connect(struct sim_client *client)
 {
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     if (client->socket.connection)
         return true;
     if (!cluster->server.broker || cluster->stopping || heap_node_in(&client->cut.node))
@@ -239,10 +239,10 @@ bool client_connect(struct client *client)
     return true;
 }
 
-static void call_begin(
-    struct client *client, struct call *call, const struct api_schema *schema, int16_t version)
+static void call_begin(struct sim_client *client, struct sim_call *call,
+    const struct api_schema *schema, int16_t version)
 {
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     call->schema = schema;
     call->version = version;
     call->correlation = client->next_correlation++;
@@ -253,16 +253,16 @@ static void call_begin(
         cluster, "%s: %s %d (%" PRId32 ")", client->name, schema->name, version, call->correlation);
 }
 
-static void call_wait(struct client *client, struct call *call)
+static void call_wait(struct sim_client *client, struct sim_call *call)
 {
     list_append(&client->calls, &call->link);
     client->call_count++;
 }
 
-void client_send(struct client *client, struct call *call, int16_t api, int16_t version,
+void client_send(struct sim_client *client, struct sim_call *call, int16_t api, int16_t version,
     const void *body, bool without_response)
 {
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     CHECK(client->socket.connection);
     call_begin(client, call, api_schema_find(api), version);
     client->newest = client->socket.unsent.len;
@@ -277,7 +277,8 @@ void client_send(struct client *client, struct call *call, int16_t api, int16_t 
         event_set(cluster, &client->deliver, lag(client));
 }
 
-void client_send_again(struct client *client, struct call *copy, const struct call *call)
+void client_send_again(
+    struct sim_client *client, struct sim_call *copy, const struct sim_call *call)
 {
     size_t at = client->newest, len = client->socket.unsent.len - at;
     CHECK(call->correlation == client->next_correlation - 1);
@@ -289,19 +290,19 @@ void client_send_again(struct client *client, struct call *copy, const struct ca
     call_wait(client, copy);
 }
 
-int16_t client_version(struct client *client, int16_t api, int16_t min)
+int16_t client_version(struct sim_client *client, int16_t api, int16_t min)
 {
     struct versions served = api_schema_find(api)->served;
     return (int16_t)cluster_pick(client->cluster, min > served.min ? min : served.min, served.max);
 }
 
-void client_again(struct client *client, int64_t ms_max)
+void client_again(struct sim_client *client, int64_t ms_max)
 {
     event_set(client->cluster, &client->act,
         1 + (int64_t)random_below(&client->cluster->random, (uint64_t)(ms_max * ms_ns)));
 }
 
-void client_disconnect(struct client *client, bool drain)
+void client_disconnect(struct sim_client *client, bool drain)
 {
     if (!client->socket.connection)
         return;
@@ -316,11 +317,12 @@ void client_disconnect(struct client *client, bool drain)
 
 static void act_fire(struct event *event)
 {
-    struct client *client = container_of(event, struct client, act);
+    struct sim_client *client = container_of(event, struct sim_client, act);
     client->step(client);
 }
 
-void client_init(struct client *client, struct cluster *cluster, const char *role, int index)
+void client_init(
+    struct sim_client *client, struct sim_cluster *cluster, const char *role, int index)
 {
     client->cluster = cluster;
     client->role = role;
@@ -339,7 +341,7 @@ void client_init(struct client *client, struct cluster *cluster, const char *rol
     client_again(client, 20);
 }
 
-void client_done(struct client *client)
+void client_done(struct sim_client *client)
 {
     CHECK(!client->socket.connection);
     event_cancel(client->cluster, &client->act);

@@ -6,7 +6,7 @@
  * and its connection may end at any byte. Each response must belong to the oldest request without a
  * response.
  *
- * A role, such as a producer or a consumer, embeds a struct client and implements `step`, which
+ * A role, such as a producer or a consumer, embeds a struct sim_client and implements `step`, which
  * sends the next requests.
  */
 #ifndef TESTS_SIM_BROKER_CLIENT_H
@@ -15,10 +15,10 @@
 #include "protocol/kafka/header.h"
 #include "tests/sim/broker/cluster.h"
 
-struct client;
+struct sim_client;
 
 /* A request that waits for its response. A role's own struct begins with it. */
-struct call {
+struct sim_call {
     struct list link; /* in client->calls, in order of sending */
     const struct api_schema *schema;
     int16_t version;
@@ -27,12 +27,12 @@ struct call {
     int64_t sent_ns;
     /* Called once with the decoded response, or with NULL if the connection ended before the
      * response. This function must free the call, and must not send anything. */
-    void (*answered)(struct client *client, struct call *call, void *response);
+    void (*answered)(struct sim_client *client, struct sim_call *call, void *response);
 };
 
-struct client {
+struct sim_client {
     struct memory_socket socket;
-    struct cluster *cluster;
+    struct sim_cluster *cluster;
     struct list link; /* in cluster->clients */
     const char *role;
     int index;
@@ -52,44 +52,46 @@ struct client {
     struct arena arena; /* memory of the response that is being handled */
 
     struct event act;
-    void (*step)(struct client *client); /* sends the next requests */
+    void (*step)(struct sim_client *client); /* sends the next requests */
     /* called after the end of a connection and of all its calls */
-    void (*lost)(struct client *client);
-    void (*destroy)(struct client *client);
+    void (*lost)(struct sim_client *client);
+    void (*destroy)(struct sim_client *client);
 };
 
 /* Initialise `client`, a member of the struct of its role (such as struct sim_scanner), and add it
  * to the cluster. Schedule the first step after a random time of up to 20 milliseconds. */
-void client_init(struct client *client, struct cluster *cluster, const char *role, int index);
-void client_done(struct client *client);
+void client_init(
+    struct sim_client *client, struct sim_cluster *cluster, const char *role, int index);
+void client_done(struct sim_client *client);
 
 /* Connect the client if it is not connected. Returns false if no broker accepts connections now. */
-bool client_connect(struct client *client);
+bool client_connect(struct sim_client *client);
 /* Cut the connection at the next event. */
-void client_reset(struct client *client);
+void client_reset(struct sim_client *client);
 /* Send a request. The caller must set call->answered before. `body` may be in cluster->scratch,
  * which this function resets. without_response: the request is a Produce with acks=0; then this
  * function frees the call. */
-void client_send(struct client *client, struct call *call, int16_t api, int16_t version,
+void client_send(struct sim_client *client, struct sim_call *call, int16_t api, int16_t version,
     const void *body, bool without_response);
 /* Repeat `call`, which must be the newest request of the client; `copy` receives the second
  * response. */
-void client_send_again(struct client *client, struct call *copy, const struct call *call);
+void client_send_again(
+    struct sim_client *client, struct sim_call *copy, const struct sim_call *call);
 /* Choose a random version of the API that the broker supports, and that is at least `min`. */
-int16_t client_version(struct client *client, int16_t api, int16_t min);
+int16_t client_version(struct sim_client *client, int16_t api, int16_t min);
 /* Schedule the next step after a random time of up to `ms_max` milliseconds. */
-void client_again(struct client *client, int64_t ms_max);
+void client_again(struct sim_client *client, int64_t ms_max);
 
 /* Close the connection because the broker stops or dies. drain: receive its remaining output
  * first. */
-void client_disconnect(struct client *client, bool drain);
+void client_disconnect(struct sim_client *client, bool drain);
 /* Report the end of the connection to its calls and to the role. Call it after client_disconnect,
  * outside of the broker's functions. */
-void client_forget(struct client *client);
+void client_forget(struct sim_client *client);
 
 /* Allocate zeroed memory for the request that is being built. */
-void *scratch_alloc(struct cluster *cluster, size_t size);
+void *scratch_alloc(struct sim_cluster *cluster, size_t size);
 /* Allocate an array whose elements have the default values of the schema. */
-void *scratch_array(struct cluster *cluster, const struct struct_table *table, int32_t count);
+void *scratch_array(struct sim_cluster *cluster, const struct struct_table *table, int32_t count);
 
 #endif

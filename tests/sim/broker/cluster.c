@@ -34,7 +34,7 @@ enum {
 
 /* ---- trace ---- */
 
-void cluster_log(struct cluster *cluster, const char *format, ...)
+void cluster_log(struct sim_cluster *cluster, const char *format, ...)
 {
     va_list args;
     char *line = cluster->lines[cluster->line_count++ % CLUSTER_LINES];
@@ -47,7 +47,7 @@ void cluster_log(struct cluster *cluster, const char *format, ...)
         (void)fprintf(stderr, "%s\n", line);
 }
 
-void cluster_fail(struct cluster *cluster, const char *format, ...)
+void cluster_fail(struct sim_cluster *cluster, const char *format, ...)
 {
     va_list args;
     uint32_t first = cluster->line_count > CLUSTER_LINES ? cluster->line_count - CLUSTER_LINES : 0;
@@ -64,25 +64,25 @@ void cluster_fail(struct cluster *cluster, const char *format, ...)
 
 /* ---- time ---- */
 
-void event_set(struct cluster *cluster, struct event *event, int64_t after_ns)
+void event_set(struct sim_cluster *cluster, struct event *event, int64_t after_ns)
 {
     int64_t at = cluster->server.sim.now_ns + (after_ns > 0 ? after_ns : 0);
     heap_remove(&cluster->events, &event->node);
     heap_insert(&cluster->events, &event->node, (at + TICK_NS - 1) / TICK_NS * TICK_NS);
 }
 
-void event_cancel(struct cluster *cluster, struct event *event)
+void event_cancel(struct sim_cluster *cluster, struct event *event)
 {
     heap_remove(&cluster->events, &event->node);
 }
 
-static int64_t next_event_ns(const struct cluster *cluster)
+static int64_t next_event_ns(const struct sim_cluster *cluster)
 {
     struct heap_node *first = heap_first(&cluster->events);
     return first ? first->key : INT64_MAX;
 }
 
-static void check_limits(struct cluster *cluster)
+static void check_limits(struct sim_cluster *cluster)
 {
     const struct broker *broker = cluster->server.broker;
     const struct broker_memory *memory = &broker->memory;
@@ -104,7 +104,7 @@ static void check_limits(struct cluster *cluster)
     cluster->was_parked = parked;
 }
 
-static void turn(struct cluster *cluster)
+static void turn(struct sim_cluster *cluster)
 {
     cluster->turn_is_due = false;
     broker_turn(cluster->server.broker);
@@ -113,12 +113,12 @@ static void turn(struct cluster *cluster)
     check_limits(cluster);
 }
 
-static bool is_dying(const struct cluster *cluster)
+static bool is_dying(const struct sim_cluster *cluster)
 {
     return cluster->server.sim.dead || cluster->wal_failed;
 }
 
-static void step_alive(struct cluster *cluster)
+static void step_alive(struct sim_cluster *cluster)
 {
     int64_t event_ns = next_event_ns(cluster), sim_ns = sim_next_ns(&cluster->server.sim);
     int64_t next = event_ns < sim_ns ? event_ns : sim_ns;
@@ -141,7 +141,7 @@ static void step_alive(struct cluster *cluster)
     event->fire(event);
 }
 
-void cluster_step(struct cluster *cluster)
+void cluster_step(struct sim_cluster *cluster)
 {
     cluster->totals->steps++;
     step_alive(cluster);
@@ -149,7 +149,7 @@ void cluster_step(struct cluster *cluster)
         cluster_crash(cluster, cluster_chance(cluster, 1, 2));
 }
 
-void cluster_run(struct cluster *cluster, int64_t ms)
+void cluster_run(struct sim_cluster *cluster, int64_t ms)
 {
     int64_t until = cluster->server.sim.now_ns + ms * CLOCK_NS_PER_MS;
     while (cluster->server.sim.now_ns < until)
@@ -158,7 +158,7 @@ void cluster_run(struct cluster *cluster, int64_t ms)
 
 /* ---- lives ---- */
 
-void cluster_draw_faults(struct cluster *cluster)
+void cluster_draw_faults(struct sim_cluster *cluster)
 {
     struct sim_faults *faults = &cluster->server.sim.faults;
     faults->latency_max_ns = cluster_chance(cluster, 1, 2) ? 200000 : 20000000;
@@ -172,7 +172,7 @@ void cluster_draw_faults(struct cluster *cluster)
     faults->no_space = cluster_chance(cluster, 1, 5) ? 50 : 0;
 }
 
-void cluster_end_faults(struct cluster *cluster)
+void cluster_end_faults(struct sim_cluster *cluster)
 {
     cluster->calm = true;
     cluster->calm_ns = cluster->server.sim.now_ns;
@@ -182,13 +182,13 @@ void cluster_end_faults(struct cluster *cluster)
 
 static void on_failed(void *context, int status, const char *what)
 {
-    struct cluster *cluster = context;
+    struct sim_cluster *cluster = context;
     cluster_log(cluster, "broker: the write-ahead log failed: %s (%s)", what, strerror(-status));
     cluster->wal_failed = true;
     cluster->totals->fail_stops++;
 }
 
-static void stats_add(struct cluster *cluster)
+static void stats_add(struct sim_cluster *cluster)
 {
     struct storage_stats now = storage_stats(cluster->server.broker->storage);
     uint64_t *sum = (uint64_t *)&cluster->totals->storage;
@@ -197,7 +197,7 @@ static void stats_add(struct cluster *cluster)
         sum[i] += add[i];
 }
 
-static void life_open(struct cluster *cluster)
+static void life_open(struct sim_cluster *cluster)
 {
     for (int tries = 0;; tries++) {
         if (!cluster->calm && tries < 6 && cluster_chance(cluster, 1, 3))
@@ -227,20 +227,20 @@ static void life_open(struct cluster *cluster)
     ledger_settle(cluster);
 }
 
-static void clients_disconnect(struct cluster *cluster, bool drain)
+static void clients_disconnect(struct sim_cluster *cluster, bool drain)
 {
     list_foreach (node, &cluster->clients)
-        client_disconnect(list_entry(node, struct client, link), drain);
+        client_disconnect(list_entry(node, struct sim_client, link), drain);
 }
 
-static void clients_forget(struct cluster *cluster)
+static void clients_forget(struct sim_cluster *cluster)
 {
     list_foreach (node, &cluster->clients)
-        client_forget(list_entry(node, struct client, link));
+        client_forget(list_entry(node, struct sim_client, link));
 }
 
 /* Free the broker after its process has ended, and report the end to the models and clients. */
-static void life_bury(struct cluster *cluster, bool power)
+static void life_bury(struct sim_cluster *cluster, bool power)
 {
     clients_disconnect(cluster, false);
     stats_add(cluster);
@@ -256,7 +256,7 @@ static void life_bury(struct cluster *cluster, bool power)
     sim_restart(&cluster->server.sim);
 }
 
-static void life_kill(struct cluster *cluster, bool power)
+static void life_kill(struct sim_cluster *cluster, bool power)
 {
     cluster_log(cluster, "cluster: %s", power ? "the power goes" : "the broker is killed");
     if (power)
@@ -267,7 +267,7 @@ static void life_kill(struct cluster *cluster, bool power)
     life_bury(cluster, power);
 }
 
-void cluster_crash(struct cluster *cluster, bool power)
+void cluster_crash(struct sim_cluster *cluster, bool power)
 {
     life_kill(cluster, power);
     life_open(cluster);
@@ -275,7 +275,7 @@ void cluster_crash(struct cluster *cluster, bool power)
 
 static void on_stopped(void *context, int status)
 {
-    struct cluster *cluster = context;
+    struct sim_cluster *cluster = context;
     /* If the disk is full, the last checkpoint may fail. Then this was not a clean stop. */
     if (status < 0 && status != -ENOSPC && !is_dying(cluster))
         cluster_fail(cluster, "broker_close: %s", strerror(-status));
@@ -283,7 +283,7 @@ static void on_stopped(void *context, int status)
     cluster->stopped_clean = status == 0;
 }
 
-static void life_stop(struct cluster *cluster, bool power)
+static void life_stop(struct sim_cluster *cluster, bool power)
 {
     cluster_log(cluster, "cluster: the broker stops");
     cluster->stopping = true;
@@ -310,13 +310,13 @@ static void life_stop(struct cluster *cluster, bool power)
     life_bury(cluster, power);
 }
 
-void cluster_restart(struct cluster *cluster, bool power)
+void cluster_restart(struct sim_cluster *cluster, bool power)
 {
     life_stop(cluster, power);
     life_open(cluster);
 }
 
-void cluster_end(struct cluster *cluster, bool power)
+void cluster_end(struct sim_cluster *cluster, bool power)
 {
     life_stop(cluster, power);
 }
@@ -333,7 +333,7 @@ static const char *const defaults[] = { "num.partitions=2", "group.min.session.t
     "group.share.session.timeout.ms=3000", "group.share.heartbeat.interval.ms=700",
     "log.retention.check.interval.ms=2000" };
 
-static void configure(struct cluster *cluster, const char *const *options)
+static void configure(struct sim_cluster *cluster, const char *const *options)
 {
     struct broker_config *config = &cluster->server.config;
     const char *all[OPTIONS_MAX] = { 0 };
@@ -363,7 +363,7 @@ static void configure(struct cluster *cluster, const char *const *options)
     config->inflight_requests_max = cluster_chance(cluster, 1, 2) ? 3 : 64;
 }
 
-void cluster_init(struct cluster *cluster, uint64_t seed, bool verbose, struct totals *totals,
+void cluster_init(struct sim_cluster *cluster, uint64_t seed, bool verbose, struct totals *totals,
     const char *const *options)
 {
     memset(cluster, 0, sizeof(*cluster));
@@ -382,7 +382,7 @@ void cluster_init(struct cluster *cluster, uint64_t seed, bool verbose, struct t
     life_open(cluster);
 }
 
-void cluster_done(struct cluster *cluster)
+void cluster_done(struct sim_cluster *cluster)
 {
     uint64_t *sum = (uint64_t *)&cluster->totals->sim;
     const uint64_t *add = (const uint64_t *)&cluster->server.sim.counts;
@@ -390,7 +390,7 @@ void cluster_done(struct cluster *cluster)
         sum[i] += add[i];
     struct list *node;
     while ((node = list_first(&cluster->clients))) {
-        struct client *client = list_entry(node, struct client, link);
+        struct sim_client *client = list_entry(node, struct sim_client, link);
         client->destroy(client);
     }
     heap_done(&cluster->events);

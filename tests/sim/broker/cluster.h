@@ -55,13 +55,13 @@ struct event {
     void (*fire)(struct event *event);
 };
 
-struct cluster {
+struct sim_cluster {
     struct memory_broker server;
     /* determines the choices of the clients and the network; the machine has its own random
      * numbers */
     struct random random;
     struct heap events;
-    struct list clients; /* struct client */
+    struct list clients; /* struct sim_client */
     struct ledger ledger;
     struct group_model group_model;
     struct compressor compressor;
@@ -85,23 +85,23 @@ struct cluster {
 
 /* Create the machine and start the first broker. options: "key=value" of its configuration, with a
  * NULL at the end. They override the options that cluster.c sets. */
-void cluster_init(struct cluster *cluster, uint64_t seed, bool verbose, struct totals *totals,
+void cluster_init(struct sim_cluster *cluster, uint64_t seed, bool verbose, struct totals *totals,
     const char *const *options);
 /* Free everything after cluster_end. */
-void cluster_done(struct cluster *cluster);
+void cluster_done(struct sim_cluster *cluster);
 
 /* ---- time ---- */
 
-void event_set(struct cluster *cluster, struct event *event, int64_t after_ns);
-void event_cancel(struct cluster *cluster, struct event *event);
+void event_set(struct sim_cluster *cluster, struct event *event, int64_t after_ns);
+void event_cancel(struct sim_cluster *cluster, struct event *event);
 /* Run the next event, and restart the broker if the event killed it. */
-void cluster_step(struct cluster *cluster);
+void cluster_step(struct sim_cluster *cluster);
 /* Run events for `ms` milliseconds of virtual time. */
-void cluster_run(struct cluster *cluster, int64_t ms);
+void cluster_run(struct sim_cluster *cluster, int64_t ms);
 
 /* Return whether the request was sent after the end of all faults. Earlier requests may have been
  * affected by a fault. */
-static inline bool cluster_was_calm(const struct cluster *cluster, int64_t sent_ns)
+static inline bool cluster_was_calm(const struct sim_cluster *cluster, int64_t sent_ns)
 {
     return cluster->calm && sent_ns > cluster->calm_ns;
 }
@@ -109,31 +109,31 @@ static inline bool cluster_was_calm(const struct cluster *cluster, int64_t sent_
 /* ---- lives ---- */
 
 /* Kill the broker or cut the power, and start the broker again. Its recovery may crash, too. */
-void cluster_crash(struct cluster *cluster, bool power);
+void cluster_crash(struct sim_cluster *cluster, bool power);
 /* Stop the broker cleanly and start it again. power: cut the power in between. */
-void cluster_restart(struct cluster *cluster, bool power);
+void cluster_restart(struct sim_cluster *cluster, bool power);
 /* Stop the broker for the last time. */
-void cluster_end(struct cluster *cluster, bool power);
+void cluster_end(struct sim_cluster *cluster, bool power);
 /* Choose the faults that the disk has from now on. */
-void cluster_draw_faults(struct cluster *cluster);
+void cluster_draw_faults(struct sim_cluster *cluster);
 /* End all faults and let the clients finish. */
-void cluster_end_faults(struct cluster *cluster);
+void cluster_end_faults(struct sim_cluster *cluster);
 
 /* ---- trace ---- */
 
 /* Add a line to the trace. --verbose prints it at once; a failure prints the newest lines. */
-void cluster_log(struct cluster *cluster, const char *format, ...) PRINTF_LIKE(2, 3);
+void cluster_log(struct sim_cluster *cluster, const char *format, ...) PRINTF_LIKE(2, 3);
 /* Fail the run: print the seed and the trace, exit with 1. */
-void cluster_fail(struct cluster *cluster, const char *format, ...) PRINTF_LIKE(2, 3) NORETURN;
+void cluster_fail(struct sim_cluster *cluster, const char *format, ...) PRINTF_LIKE(2, 3) NORETURN;
 
 /* ---- chance ---- */
 
-static inline bool cluster_chance(struct cluster *cluster, uint32_t one, uint32_t in)
+static inline bool cluster_chance(struct sim_cluster *cluster, uint32_t one, uint32_t in)
 {
     return random_chance(&cluster->random, one, in);
 }
 /* Return a random number between low and high, inclusive. */
-static inline int64_t cluster_pick(struct cluster *cluster, int64_t low, int64_t high)
+static inline int64_t cluster_pick(struct sim_cluster *cluster, int64_t low, int64_t high)
 {
     return random_between(&cluster->random, low, high);
 }

@@ -28,7 +28,7 @@ const char *group_model_group_name(int group)
 
 /* ---- topics ---- */
 
-bool group_model_ready(struct cluster *cluster)
+bool group_model_ready(struct sim_cluster *cluster)
 {
     for (int t = 0; t < GROUP_MODEL_TOPICS; t++) {
         struct group_model_topic *topic = &cluster->group_model.topics[t];
@@ -44,7 +44,7 @@ bool group_model_ready(struct cluster *cluster)
     return true;
 }
 
-uint32_t group_model_keys(const struct cluster *cluster, uint32_t topics)
+uint32_t group_model_keys(const struct sim_cluster *cluster, uint32_t topics)
 {
     uint32_t keys = 0;
     for (int key = 0; key < GROUP_MODEL_KEYS; key++) {
@@ -55,7 +55,7 @@ uint32_t group_model_keys(const struct cluster *cluster, uint32_t topics)
     return keys;
 }
 
-const struct group_model_topic *group_model_topic(const struct cluster *cluster, int key)
+const struct group_model_topic *group_model_topic(const struct sim_cluster *cluster, int key)
 {
     return &cluster->group_model.topics[key / GROUP_MODEL_PARTITIONS];
 }
@@ -75,7 +75,7 @@ static uint64_t hash_of(int group, const char *id)
     return hash;
 }
 
-void group_model_gone(struct cluster *cluster, int group, const char *id)
+void group_model_gone(struct sim_cluster *cluster, int group, const char *id)
 {
     struct group_model *group_model = &cluster->group_model;
     if (!id[0])
@@ -86,7 +86,7 @@ void group_model_gone(struct cluster *cluster, int group, const char *id)
     group_model->gone[at].life = cluster->life;
 }
 
-static bool is_gone(const struct cluster *cluster, const struct group_model_claim *claim)
+static bool is_gone(const struct sim_cluster *cluster, const struct group_model_claim *claim)
 {
     const struct group_model *group_model = &cluster->group_model;
     uint64_t hash = hash_of(claim->group, claim->id);
@@ -100,13 +100,13 @@ static bool is_gone(const struct cluster *cluster, const struct group_model_clai
 
 /* ---- deleted groups ---- */
 
-bool group_model_is_closed(const struct cluster *cluster, int group)
+bool group_model_is_closed(const struct sim_cluster *cluster, int group)
 {
     return !cluster->calm &&
            cluster->group_model.groups[group].closed_ns > cluster->server.sim.now_ns;
 }
 
-void group_model_deletion(struct cluster *cluster, int group)
+void group_model_deletion(struct sim_cluster *cluster, int group)
 {
     cluster->group_model.groups[group].deletes++;
     cluster->group_model.groups[group].deleting = true;
@@ -120,7 +120,7 @@ static void reset_producer(struct group_model_group *group)
         group->seats[seat].keys = 0;
 }
 
-void group_model_vanished(struct cluster *cluster, int group)
+void group_model_vanished(struct sim_cluster *cluster, int group)
 {
     struct group_model_group *g = &cluster->group_model.groups[group];
     cluster_log(cluster, "    %s begins again", group_model_group_name(group));
@@ -130,7 +130,7 @@ void group_model_vanished(struct cluster *cluster, int group)
     reset_producer(g);
 }
 
-void group_model_deletion_told(struct cluster *cluster, int group, int64_t sent_ns)
+void group_model_deletion_told(struct sim_cluster *cluster, int group, int64_t sent_ns)
 {
     struct group_model_group *g = &cluster->group_model.groups[group];
     if (g->joined_ns >= sent_ns)
@@ -163,7 +163,7 @@ static const struct generation *generation_newer(
 }
 
 void group_model_accepted(
-    struct cluster *cluster, const struct group_model_claim *claim, const char *what)
+    struct sim_cluster *cluster, const struct group_model_claim *claim, const char *what)
 {
     const struct group_model_group *g = &cluster->group_model.groups[claim->group];
     const struct generation *newer = generation_newer(g, claim->generation, claim->sent);
@@ -205,7 +205,8 @@ static int owner_before(const struct group_model_group *group, int key, int32_t 
 /* Fail if the member at `seat` still owns a partition that another member got in the generation
  * `now`. This is no error if a third member owned the partition in between: then this member was
  * absent, and learns only from its next response that it has lost the partition. */
-static void check_holder(struct cluster *cluster, int group, const struct generation *now, int seat)
+static void check_holder(
+    struct sim_cluster *cluster, int group, const struct generation *now, int seat)
 {
     const struct group_model_group *g = &cluster->group_model.groups[group];
     const struct seat *holder = &g->seats[seat];
@@ -221,7 +222,7 @@ static void check_holder(struct cluster *cluster, int group, const struct genera
 /* Store the member id of the request in the seat of its client, which is the place of the client in
  * the model. If the seat has another member id, both members have the same instance id, and the
  * older member is fenced. */
-static void sit(struct cluster *cluster, const struct group_model_claim *claim)
+static void sit(struct sim_cluster *cluster, const struct group_model_claim *claim)
 {
     struct seat *seat = &cluster->group_model.groups[claim->group].seats[claim->seat];
     if (strcmp(seat->id, claim->id) != 0) {
@@ -233,8 +234,8 @@ static void sit(struct cluster *cluster, const struct group_model_claim *claim)
     seat->generation = claim->generation;
 }
 
-void group_model_joined(
-    struct cluster *cluster, const struct group_model_claim *claim, const char *leader, bool keeps)
+void group_model_joined(struct sim_cluster *cluster, const struct group_model_claim *claim,
+    const char *leader, bool keeps)
 {
     struct group_model_group *g = &cluster->group_model.groups[claim->group];
     struct generation *known = generation_find(g, claim->generation);
@@ -270,8 +271,8 @@ void group_model_joined(
     cluster->totals->rebalances++;
 }
 
-void group_model_synced(
-    struct cluster *cluster, const struct group_model_claim *claim, uint32_t nonce, uint32_t keys)
+void group_model_synced(struct sim_cluster *cluster, const struct group_model_claim *claim,
+    uint32_t nonce, uint32_t keys)
 {
     struct group_model_group *g = &cluster->group_model.groups[claim->group];
     struct generation *known = generation_find(g, claim->generation);
@@ -303,14 +304,14 @@ void group_model_synced(
     }
 }
 
-void group_model_lets_go(struct cluster *cluster, int group, int seat)
+void group_model_lets_go(struct sim_cluster *cluster, int group, int seat)
 {
     cluster->group_model.groups[group].seats[seat].keys = 0;
 }
 
 /* ---- KIP-848 ---- */
 
-void group_model_epoch(struct cluster *cluster, int group, int32_t epoch)
+void group_model_epoch(struct sim_cluster *cluster, int group, int32_t epoch)
 {
     struct group_model_group *g = &cluster->group_model.groups[group];
     cluster->totals->rebalances += epoch > g->epoch;
@@ -320,7 +321,8 @@ void group_model_epoch(struct cluster *cluster, int group, int32_t epoch)
         g->epoch = epoch;
 }
 
-void group_model_granted(struct cluster *cluster, int group, const struct group_model_grant *grant)
+void group_model_granted(
+    struct sim_cluster *cluster, int group, const struct group_model_grant *grant)
 {
     struct group_model_group *g = &cluster->group_model.groups[group];
     for (int key = 0; key < GROUP_MODEL_KEYS; key++) {
@@ -332,8 +334,8 @@ void group_model_granted(struct cluster *cluster, int group, const struct group_
     }
 }
 
-void group_model_holds(
-    struct cluster *cluster, const struct group_model_claim *claim, uint32_t keys, const char *what)
+void group_model_holds(struct sim_cluster *cluster, const struct group_model_claim *claim,
+    uint32_t keys, const char *what)
 {
     const struct group_model_group *g = &cluster->group_model.groups[claim->group];
     for (int key = 0; key < GROUP_MODEL_KEYS; key++) {
@@ -355,12 +357,13 @@ void group_model_holds(
 
 /* ---- offsets ---- */
 
-static struct register_of *register_find(struct cluster *cluster, int group, int key)
+static struct register_of *register_find(struct sim_cluster *cluster, int group, int key)
 {
     return &cluster->group_model.groups[group].registers[key];
 }
 
-int64_t group_model_commit(struct cluster *cluster, int group, int key, enum commit_outcome outcome)
+int64_t group_model_commit(
+    struct sim_cluster *cluster, int group, int key, enum commit_outcome outcome)
 {
     struct register_of *reg = register_find(cluster, group, key);
     if (reg->count == 0)
@@ -371,14 +374,14 @@ int64_t group_model_commit(struct cluster *cluster, int group, int key, enum com
     return (int64_t)reg->count++;
 }
 
-int64_t group_model_erase(struct cluster *cluster, int group, int key)
+int64_t group_model_erase(struct sim_cluster *cluster, int group, int key)
 {
     int64_t number = group_model_commit(cluster, group, key, COMMIT_PENDING);
     register_find(cluster, group, key)->commits[number].erases = true;
     return number;
 }
 
-void group_model_commit_sent(struct cluster *cluster, int group, int key, int64_t offset)
+void group_model_commit_sent(struct sim_cluster *cluster, int group, int key, int64_t offset)
 {
     struct commit_note *note = &register_find(cluster, group, key)->commits[offset];
     if (note->sent != UINT64_MAX)
@@ -387,7 +390,7 @@ void group_model_commit_sent(struct cluster *cluster, int group, int key, int64_
     note->sent_ms = sim_true_ms(&cluster->server.sim);
 }
 
-static void resolve(const struct cluster *cluster, struct commit_note *note)
+static void resolve(const struct sim_cluster *cluster, struct commit_note *note)
 {
     if (note->resolved)
         return;
@@ -396,7 +399,7 @@ static void resolve(const struct cluster *cluster, struct commit_note *note)
 }
 
 void group_model_committed(
-    struct cluster *cluster, int group, int key, int64_t offset, enum commit_outcome outcome)
+    struct sim_cluster *cluster, int group, int key, int64_t offset, enum commit_outcome outcome)
 {
     struct commit_note *note = &register_find(cluster, group, key)->commits[offset];
     /* true: an OffsetFetch has returned this offset before the response to its commit arrived */
@@ -413,7 +416,7 @@ void group_model_committed(
         ledger_durable(cluster, note->sent);
 }
 
-void group_model_commit_placed(struct cluster *cluster, int group, int key, int64_t offset)
+void group_model_commit_placed(struct sim_cluster *cluster, int group, int key, int64_t offset)
 {
     struct commit_note *note = &register_find(cluster, group, key)->commits[offset];
     if (note->placed)
@@ -450,7 +453,7 @@ static size_t none_overwritten(const struct register_of *reg, uint64_t sent)
     return by;
 }
 
-bool group_model_may_be_none(struct cluster *cluster, int group, int key, uint64_t sent)
+bool group_model_may_be_none(struct sim_cluster *cluster, int group, int key, uint64_t sent)
 {
     return none_overwritten(register_find(cluster, group, key), sent) == 0 ||
            group_model_time_takes(cluster, group, key, sent, false);
@@ -459,7 +462,7 @@ bool group_model_may_be_none(struct cluster *cluster, int group, int key, uint64
 /* Handle an OffsetFetch response without an offset. All commits that had taken effect before the
  * request have been deleted or have expired, so mark them: later responses must not return them
  * again. */
-static void none_told(struct cluster *cluster, struct register_of *reg, uint64_t sent)
+static void none_told(struct sim_cluster *cluster, struct register_of *reg, uint64_t sent)
 {
     for (size_t i = reg->count; i-- > 1;) {
         struct commit_note *note = &reg->commits[i];
@@ -468,7 +471,8 @@ static void none_told(struct cluster *cluster, struct register_of *reg, uint64_t
     }
 }
 
-void group_model_fetched(struct cluster *cluster, int group, int key, int64_t offset, uint64_t sent)
+void group_model_fetched(
+    struct sim_cluster *cluster, int group, int key, int64_t offset, uint64_t sent)
 {
     struct register_of *reg = register_find(cluster, group, key);
     size_t told = offset < 0 ? 0 : (size_t)offset;
@@ -513,7 +517,7 @@ void group_model_fetched(struct cluster *cluster, int group, int key, int64_t of
 
 /* ---- producers ---- */
 
-void group_model_producer(struct cluster *cluster, int producer, int64_t id, int16_t epoch)
+void group_model_producer(struct sim_cluster *cluster, int producer, int64_t id, int16_t epoch)
 {
     struct group_model *group_model = &cluster->group_model;
     bool first = group_model->producers[producer].moment == 0;
@@ -526,7 +530,7 @@ void group_model_producer(struct cluster *cluster, int producer, int64_t id, int
 }
 
 bool group_model_fenced(
-    const struct cluster *cluster, int producer, int64_t id, int16_t epoch, uint64_t sent)
+    const struct sim_cluster *cluster, int producer, int64_t id, int16_t epoch, uint64_t sent)
 {
     const struct group_model *group_model = &cluster->group_model;
     return group_model->producers[producer].moment &&

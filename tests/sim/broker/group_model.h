@@ -37,7 +37,7 @@
 
 #include "protocol/kafka/uuid.h"
 
-struct cluster;
+struct sim_cluster;
 
 enum {
     GROUP_MODEL_GROUPS = 6,
@@ -163,10 +163,10 @@ void group_model_done(struct group_model *group_model);
 const char *group_model_group_name(int group);
 
 /* Return whether the clients know all topics. */
-bool group_model_ready(struct cluster *cluster);
+bool group_model_ready(struct sim_cluster *cluster);
 /* Return a bit for each partition of the topics. `topics`: a bit for each topic. */
-uint32_t group_model_keys(const struct cluster *cluster, uint32_t topics);
-const struct group_model_topic *group_model_topic(const struct cluster *cluster, int key);
+uint32_t group_model_keys(const struct sim_cluster *cluster, uint32_t topics);
+const struct group_model_topic *group_model_topic(const struct sim_cluster *cluster, int key);
 int32_t group_model_partition(int key);
 
 /* The identity that a client uses in a request. */
@@ -179,31 +179,31 @@ struct group_model_claim {
 
 /* Check a JoinGroup response. claim->generation and claim->id are those of the response. keeps: the
  * member still owns its partitions. */
-void group_model_joined(
-    struct cluster *cluster, const struct group_model_claim *claim, const char *leader, bool keeps);
+void group_model_joined(struct sim_cluster *cluster, const struct group_model_claim *claim,
+    const char *leader, bool keeps);
 /* Check a SyncGroup response: the assignment `nonce` gives the partitions in `keys` (a bit for
  * each) to the member. */
-void group_model_synced(
-    struct cluster *cluster, const struct group_model_claim *claim, uint32_t nonce, uint32_t keys);
+void group_model_synced(struct sim_cluster *cluster, const struct group_model_claim *claim,
+    uint32_t nonce, uint32_t keys);
 /* Note that a member has revoked all its partitions. */
-void group_model_lets_go(struct cluster *cluster, int group, int seat);
+void group_model_lets_go(struct sim_cluster *cluster, int group, int seat);
 /* Check that the broker was right to accept a request that was sent with this identity. */
 void group_model_accepted(
-    struct cluster *cluster, const struct group_model_claim *claim, const char *what);
+    struct sim_cluster *cluster, const struct group_model_claim *claim, const char *what);
 /* Return whether the group is closed: its members must not join now. */
-bool group_model_is_closed(const struct cluster *cluster, int group);
+bool group_model_is_closed(const struct sim_cluster *cluster, int group);
 /* Note that a client asks to delete the group. Until the result is known, responses may belong to
  * the old group or to a new one, which begins with generation 1. */
-void group_model_deletion(struct cluster *cluster, int group);
+void group_model_deletion(struct sim_cluster *cluster, int group);
 /* Note that the deletion that was sent at `sent_ns` succeeded. Members that joined later may belong
  * to the new group. */
-void group_model_deletion_told(struct cluster *cluster, int group, int64_t sent_ns);
+void group_model_deletion_told(struct sim_cluster *cluster, int group, int64_t sent_ns);
 /* Note that the broker has removed the member with this id. */
-void group_model_gone(struct cluster *cluster, int group, const char *id);
+void group_model_gone(struct sim_cluster *cluster, int group, const char *id);
 
 /* ---- KIP-848 ---- */
 
-void group_model_epoch(struct cluster *cluster, int group, int32_t epoch);
+void group_model_epoch(struct sim_cluster *cluster, int group, int32_t epoch);
 /* The partitions that a heartbeat response gives to a member. */
 struct group_model_grant {
     int seat;
@@ -211,32 +211,33 @@ struct group_model_grant {
     int32_t since; /* the member owned none of the partitions up to this epoch; 0: not known */
     bool sure;     /* the member certainly still owns the partitions */
 };
-void group_model_granted(struct cluster *cluster, int group, const struct group_model_grant *grant);
+void group_model_granted(
+    struct sim_cluster *cluster, int group, const struct group_model_grant *grant);
 /* Check that the broker was right to accept a request of a member that owns the partitions in
  * `keys` (a bit for each). */
-void group_model_holds(struct cluster *cluster, const struct group_model_claim *claim,
+void group_model_holds(struct sim_cluster *cluster, const struct group_model_claim *claim,
     uint32_t keys, const char *what);
 
 /* ---- offsets ---- */
 
 /* Create a commit and return its offset. Call group_model_commit_sent when the request is sent. */
 int64_t group_model_commit(
-    struct cluster *cluster, int group, int key, enum commit_outcome outcome);
-void group_model_commit_sent(struct cluster *cluster, int group, int key, int64_t offset);
+    struct sim_cluster *cluster, int group, int key, enum commit_outcome outcome);
+void group_model_commit_sent(struct sim_cluster *cluster, int group, int key, int64_t offset);
 void group_model_committed(
-    struct cluster *cluster, int group, int key, int64_t offset, enum commit_outcome outcome);
+    struct sim_cluster *cluster, int group, int key, int64_t offset, enum commit_outcome outcome);
 /* Create the deletion of an offset and return its number. */
-int64_t group_model_erase(struct cluster *cluster, int group, int key);
+int64_t group_model_erase(struct sim_cluster *cluster, int group, int key);
 /* Note that the broker has added the commit to an open transaction. Commits that are sent later
  * replace it, whenever the transaction ends. */
-void group_model_commit_placed(struct cluster *cluster, int group, int key, int64_t offset);
+void group_model_commit_placed(struct sim_cluster *cluster, int group, int key, int64_t offset);
 /* Check an OffsetFetch response. offset -1: the response had no offset. */
 void group_model_fetched(
-    struct cluster *cluster, int group, int key, int64_t offset, uint64_t sent);
+    struct sim_cluster *cluster, int group, int key, int64_t offset, uint64_t sent);
 
 /* Return whether OffsetFetch may have no offset for partition `key`, because of deletions or
  * expiry. */
-bool group_model_may_be_none(struct cluster *cluster, int group, int key, uint64_t sent);
+bool group_model_may_be_none(struct sim_cluster *cluster, int group, int key, uint64_t sent);
 /* Return the number of a commit that had certainly taken effect and replaced commit `a` at the
  * moment `sent`; 0: there is none. With a = 0, any commit that had certainly taken effect
  * counts. */
@@ -246,33 +247,34 @@ size_t group_model_overwritten(const struct register_of *reg, size_t a, uint64_t
 
 /* Set the retention time that the commit request contains (OffsetCommit versions 2 to 4). */
 void group_model_commit_keeps(
-    struct cluster *cluster, int group, int key, int64_t offset, int64_t keep_ms);
+    struct sim_cluster *cluster, int group, int key, int64_t offset, int64_t keep_ms);
 /* group_model_commit_ending: note that a client asks to end the transaction of the offset.
  * group_model_commit_ended: note that this transaction was committed; fails the run if the
  * committed offset of the partition has expired while the transaction was open. */
-void group_model_commit_ending(struct cluster *cluster, int group, int key, int64_t offset);
-void group_model_commit_ended(struct cluster *cluster, int group, int key, int64_t offset);
+void group_model_commit_ending(struct sim_cluster *cluster, int group, int key, int64_t offset);
+void group_model_commit_ended(struct sim_cluster *cluster, int group, int key, int64_t offset);
 /* Let time pass on the wall clock alone. */
-void group_model_suspend(struct cluster *cluster, int64_t by_ms);
+void group_model_suspend(struct sim_cluster *cluster, int64_t by_ms);
 /* Note that a member is certainly in the group. */
-void group_model_seen(struct cluster *cluster, int group);
-bool group_model_is_occupied(const struct cluster *cluster, int group);
+void group_model_seen(struct sim_cluster *cluster, int group);
+bool group_model_is_occupied(const struct sim_cluster *cluster, int group);
 /* Return whether the group may have expired, because it had no members and no offsets. */
-bool group_model_may_vanish(struct cluster *cluster, int group);
+bool group_model_may_vanish(struct sim_cluster *cluster, int group);
 /* Note that the group has expired. */
-void group_model_vanished(struct cluster *cluster, int group);
+void group_model_vanished(struct sim_cluster *cluster, int group);
 /* Return whether the last commit may have expired. told: the caller asks because a response had no
  * offset. */
-bool group_model_time_takes(struct cluster *cluster, int group, int key, uint64_t sent, bool told);
+bool group_model_time_takes(
+    struct sim_cluster *cluster, int group, int key, uint64_t sent, bool told);
 /* Fail the run if a commit that OffsetFetch returned must have expired. */
 void group_model_time_spares(
-    struct cluster *cluster, int group, int key, const struct commit_note *note);
+    struct sim_cluster *cluster, int group, int key, const struct commit_note *note);
 
 /* Note the response to an InitProducerId. */
-void group_model_producer(struct cluster *cluster, int producer, int64_t id, int16_t epoch);
+void group_model_producer(struct sim_cluster *cluster, int producer, int64_t id, int16_t epoch);
 /* Return whether a newer producer with the same transactional id was known before the request was
  * sent. */
 bool group_model_fenced(
-    const struct cluster *cluster, int producer, int64_t id, int16_t epoch, uint64_t sent);
+    const struct sim_cluster *cluster, int producer, int64_t id, int16_t epoch, uint64_t sent);
 
 #endif

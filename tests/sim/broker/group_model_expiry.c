@@ -22,7 +22,7 @@
  * sim_groups.c), and the time that a search takes */
 enum { LOOK_MS = 1000 };
 
-static int64_t now_ms(const struct cluster *cluster)
+static int64_t now_ms(const struct sim_cluster *cluster)
 {
     return sim_true_ms(&cluster->server.sim);
 }
@@ -35,17 +35,17 @@ static int64_t later_of(int64_t a, int64_t b)
 /* ---- known times ---- */
 
 void group_model_commit_keeps(
-    struct cluster *cluster, int group, int key, int64_t offset, int64_t keep_ms)
+    struct sim_cluster *cluster, int group, int key, int64_t offset, int64_t keep_ms)
 {
     cluster->group_model.groups[group].registers[key].commits[offset].keep_ms = keep_ms;
 }
 
-void group_model_commit_ending(struct cluster *cluster, int group, int key, int64_t offset)
+void group_model_commit_ending(struct sim_cluster *cluster, int group, int key, int64_t offset)
 {
     cluster->group_model.groups[group].registers[key].commits[offset].ending = true;
 }
 
-void group_model_commit_ended(struct cluster *cluster, int group, int key, int64_t offset)
+void group_model_commit_ended(struct sim_cluster *cluster, int group, int key, int64_t offset)
 {
     if (cluster->group_model.groups[group].registers[key].commits[offset].robbed)
         cluster_fail(cluster,
@@ -53,14 +53,14 @@ void group_model_commit_ended(struct cluster *cluster, int group, int key, int64
             group_model_group_name(group), key, offset);
 }
 
-static int64_t read_since(const struct cluster *cluster, int group, int key)
+static int64_t read_since(const struct sim_cluster *cluster, int group, int key)
 {
     int64_t members = sim_members_read_since(cluster, group, key);
     int64_t followers = sim_kip848_members_read_since(cluster, group, key);
     return members < followers ? members : followers;
 }
 
-bool group_model_is_occupied(const struct cluster *cluster, int group)
+bool group_model_is_occupied(const struct sim_cluster *cluster, int group)
 {
     for (int topic = 0; topic < GROUP_MODEL_TOPICS; topic++)
         if (read_since(cluster, group, topic * GROUP_MODEL_PARTITIONS) != INT64_MAX)
@@ -68,7 +68,7 @@ bool group_model_is_occupied(const struct cluster *cluster, int group)
     return false;
 }
 
-void group_model_seen(struct cluster *cluster, int group)
+void group_model_seen(struct sim_cluster *cluster, int group)
 {
     struct group_model_group *g = &cluster->group_model.groups[group];
     if (now_ms(cluster) - g->seen_ms >= cluster->group_model.retention_ms)
@@ -76,7 +76,7 @@ void group_model_seen(struct cluster *cluster, int group)
     g->seen_ms = now_ms(cluster);
 }
 
-void group_model_suspend(struct cluster *cluster, int64_t by_ms)
+void group_model_suspend(struct sim_cluster *cluster, int64_t by_ms)
 {
     bool occupied[GROUP_MODEL_GROUPS];
     for (int g = 0; g < GROUP_MODEL_GROUPS; g++) {
@@ -94,7 +94,7 @@ void group_model_suspend(struct cluster *cluster, int64_t by_ms)
 /* ---- what may go ---- */
 
 /* Return the earliest time at which an offset may expire. */
-static int64_t over_ms(const struct cluster *cluster, const struct group_model_group *group,
+static int64_t over_ms(const struct sim_cluster *cluster, const struct group_model_group *group,
     const struct commit_note *note)
 {
     int64_t since_ms = note->sent_ms;
@@ -120,7 +120,8 @@ static bool is_held(const struct register_of *reg, const struct commit_note *hel
     return true;
 }
 
-bool group_model_time_takes(struct cluster *cluster, int group, int key, uint64_t sent, bool told)
+bool group_model_time_takes(
+    struct sim_cluster *cluster, int group, int key, uint64_t sent, bool told)
 {
     const struct group_model_group *g = &cluster->group_model.groups[group];
     const struct register_of *reg = &g->registers[key];
@@ -144,7 +145,7 @@ bool group_model_time_takes(struct cluster *cluster, int group, int key, uint64_
     return first_ms != INT64_MAX;
 }
 
-bool group_model_may_vanish(struct cluster *cluster, int group)
+bool group_model_may_vanish(struct sim_cluster *cluster, int group)
 {
     if (!cluster->group_model.retention_ms || group_model_is_occupied(cluster, group))
         return false;
@@ -157,7 +158,7 @@ bool group_model_may_vanish(struct cluster *cluster, int group)
 /* ---- what must go ---- */
 
 void group_model_time_spares(
-    struct cluster *cluster, int group, int key, const struct commit_note *note)
+    struct sim_cluster *cluster, int group, int key, const struct commit_note *note)
 {
     const struct group_model *group_model = &cluster->group_model;
     const struct register_of *reg = &group_model->groups[group].registers[key];

@@ -82,7 +82,7 @@ enum level ledger_level(int slot, int16_t acks)
     return LEVEL_WRITTEN;
 }
 
-bool ledger_may_lose(const struct cluster *cluster, int slot, int16_t acks)
+bool ledger_may_lose(const struct sim_cluster *cluster, int slot, int16_t acks)
 {
     return cluster->ledger.powers > 0 && ledger_level(slot, acks) != LEVEL_DURABLE;
 }
@@ -94,7 +94,7 @@ const char *ledger_name(const struct ledger_log *log)
     return text;
 }
 
-struct ledger_topic *ledger_topic(struct cluster *cluster, const struct uuid *id)
+struct ledger_topic *ledger_topic(struct sim_cluster *cluster, const struct uuid *id)
 {
     struct ledger *ledger = &cluster->ledger;
     for (size_t i = ledger->topic_count; i-- > 0;) {
@@ -104,7 +104,7 @@ struct ledger_topic *ledger_topic(struct cluster *cluster, const struct uuid *id
     return NULL;
 }
 
-static struct ledger_topic *topic_add(struct cluster *cluster, int slot, const struct uuid *id)
+static struct ledger_topic *topic_add(struct sim_cluster *cluster, int slot, const struct uuid *id)
 {
     struct ledger *ledger = &cluster->ledger;
     struct ledger_topic *topic = mem_zalloc(1, sizeof(*topic)), *before = ledger->newest[slot];
@@ -123,7 +123,7 @@ static struct ledger_topic *topic_add(struct cluster *cluster, int slot, const s
 }
 
 struct ledger_topic *ledger_meet(
-    struct cluster *cluster, int slot, const struct uuid *id, uint64_t sent)
+    struct sim_cluster *cluster, int slot, const struct uuid *id, uint64_t sent)
 {
     if (uuid_zero(*id))
         cluster_fail(cluster, "topic %s has no id", slots[slot].name);
@@ -142,7 +142,7 @@ struct ledger_topic *ledger_meet(
     return topic;
 }
 
-void ledger_miss(struct cluster *cluster, struct ledger_topic *topic, uint64_t sent)
+void ledger_miss(struct sim_cluster *cluster, struct ledger_topic *topic, uint64_t sent)
 {
     if (!topic || !topic->known || topic->known > sent)
         return;
@@ -153,7 +153,7 @@ void ledger_miss(struct cluster *cluster, struct ledger_topic *topic, uint64_t s
 }
 
 void ledger_partitions(
-    struct cluster *cluster, struct ledger_topic *topic, int32_t floor, int32_t count)
+    struct sim_cluster *cluster, struct ledger_topic *topic, int32_t floor, int32_t count)
 {
     if (count < floor || count > topic->partitions_max)
         cluster_fail(cluster,
@@ -163,7 +163,7 @@ void ledger_partitions(
         topic->partitions = count;
 }
 
-void ledger_epoch(struct cluster *cluster, struct ledger_log *log, int32_t floor, int32_t epoch)
+void ledger_epoch(struct sim_cluster *cluster, struct ledger_log *log, int32_t floor, int32_t epoch)
 {
     if (epoch < floor)
         cluster_fail(
@@ -198,8 +198,8 @@ static uint64_t hash_record(uint64_t sum, const struct record_view *record)
 }
 
 /* Fill a record: the number of its batch, its index, then random bytes. */
-static void record_fill(struct cluster *cluster, uint32_t number, int32_t index, size_t value_max,
-    uint8_t *value, struct record_view *record, struct out *headers)
+static void record_fill(struct sim_cluster *cluster, uint32_t number, int32_t index,
+    size_t value_max, uint8_t *value, struct record_view *record, struct out *headers)
 {
     size_t len = cluster_chance(cluster, 1, 8) ? random_below(&cluster->random, value_max)
                                                : random_below(&cluster->random, value_max / 8 + 1);
@@ -219,7 +219,7 @@ static void record_fill(struct cluster *cluster, uint32_t number, int32_t index,
     record->headers = bytes_of(headers->data, headers->len);
 }
 
-uint32_t ledger_build(struct cluster *cluster, const struct batch_wish *wish, struct out *out)
+uint32_t ledger_build(struct sim_cluster *cluster, const struct batch_wish *wish, struct out *out)
 {
     struct ledger *ledger = &cluster->ledger;
     uint32_t number = (uint32_t)ledger->note_count;
@@ -254,13 +254,13 @@ uint32_t ledger_build(struct cluster *cluster, const struct batch_wish *wish, st
     return number;
 }
 
-struct note *ledger_note(struct cluster *cluster, uint32_t number)
+struct note *ledger_note(struct sim_cluster *cluster, uint32_t number)
 {
     CHECK(number < cluster->ledger.note_count);
     return &cluster->ledger.notes[number];
 }
 
-void ledger_sent(struct cluster *cluster, uint32_t number)
+void ledger_sent(struct sim_cluster *cluster, uint32_t number)
 {
     struct note *note = ledger_note(cluster, number);
     if (!note->sent)
@@ -297,7 +297,7 @@ struct entry *ledger_entry(struct ledger_log *log, int64_t offset)
 /* Remove entry `from` and the unsure entries after it, because the log has the batch `by` at their
  * offset. Fail if one of the removed entries was sure. */
 static void entries_strike(
-    struct cluster *cluster, struct ledger_log *log, size_t from, const struct entry *by)
+    struct sim_cluster *cluster, struct ledger_log *log, size_t from, const struct entry *by)
 {
     size_t kept = from;
     for (size_t i = from; i < log->count; i++) {
@@ -330,7 +330,8 @@ static void entries_insert(struct ledger_log *log, size_t at, const struct entry
 
 /* Store the log and offset of the batch. Fail if the batch was seen at another offset or in another
  * log before. */
-static void note_place(struct cluster *cluster, struct ledger_log *log, const struct entry *fresh)
+static void note_place(
+    struct sim_cluster *cluster, struct ledger_log *log, const struct entry *fresh)
 {
     uint32_t number = fresh->number;
     int64_t base = fresh->base;
@@ -359,7 +360,7 @@ static void note_place(struct cluster *cluster, struct ledger_log *log, const st
     note->base = base;
 }
 
-static void check_neighbours(struct cluster *cluster, const struct ledger_log *log, size_t at)
+static void check_neighbours(struct sim_cluster *cluster, const struct ledger_log *log, size_t at)
 {
     const struct entry *entry = &log->entries[at];
     const struct entry *before = at ? entry - 1 : NULL;
@@ -375,7 +376,8 @@ static void check_neighbours(struct cluster *cluster, const struct ledger_log *l
 /* Handle an entry that a consumer has read. If the entry is unsure after a power cut, there are two
  * cases. With the old leader epoch, the batch has survived, and so have all entries before it.
  * Otherwise the batch was lost, and the client has sent it again. */
-static void entry_confirm(struct cluster *cluster, struct ledger_log *log, size_t at, int32_t epoch)
+static void entry_confirm(
+    struct sim_cluster *cluster, struct ledger_log *log, size_t at, int32_t epoch)
 {
     struct entry *entry = &log->entries[at];
     bool old = entry->unsure && epoch >= 0 && entry->epoch == epoch;
@@ -392,8 +394,8 @@ static void entry_confirm(struct cluster *cluster, struct ledger_log *log, size_
 }
 
 /* Add an entry: batch `number` is at offset `base`. epoch -1: not known. */
-static struct entry *entry_place(
-    struct cluster *cluster, struct ledger_log *log, uint32_t number, int64_t base, int32_t epoch)
+static struct entry *entry_place(struct sim_cluster *cluster, struct ledger_log *log,
+    uint32_t number, int64_t base, int32_t epoch)
 {
     struct entry fresh = { .base = base,
         .count = ledger_note(cluster, number)->count,
@@ -419,13 +421,13 @@ static struct entry *entry_place(
     return &log->entries[at];
 }
 
-void ledger_durable(struct cluster *cluster, uint64_t sent)
+void ledger_durable(struct sim_cluster *cluster, uint64_t sent)
 {
     if (sent > cluster->ledger.durable_moment)
         cluster->ledger.durable_moment = sent;
 }
 
-void ledger_producer_id(struct cluster *cluster, int64_t id)
+void ledger_producer_id(struct sim_cluster *cluster, int64_t id)
 {
     struct ledger *ledger = &cluster->ledger;
     for (size_t i = 0; i < ledger->producer_id_count; i++) {
@@ -436,7 +438,7 @@ void ledger_producer_id(struct cluster *cluster, int64_t id)
     ledger->producer_ids[ledger->producer_id_count++] = id;
 }
 
-static void entry_promise(struct cluster *cluster, struct entry *entry)
+static void entry_promise(struct sim_cluster *cluster, struct entry *entry)
 {
     const struct note *note = ledger_note(cluster, entry->number);
     if (note->level != LEVEL_DURABLE || entry->durable)
@@ -446,7 +448,7 @@ static void entry_promise(struct cluster *cluster, struct entry *entry)
 }
 
 void ledger_acked(
-    struct cluster *cluster, uint32_t number, struct ledger_topic *topic, int64_t base_offset)
+    struct sim_cluster *cluster, uint32_t number, struct ledger_topic *topic, int64_t base_offset)
 {
     const struct note *note = ledger_note(cluster, number);
     if (base_offset < 0)
@@ -458,7 +460,7 @@ void ledger_acked(
     cluster->totals->batches_acked++;
 }
 
-void ledger_refused(struct cluster *cluster, uint32_t number)
+void ledger_refused(struct sim_cluster *cluster, uint32_t number)
 {
     struct note *note = ledger_note(cluster, number);
     if (note->log)
@@ -472,7 +474,7 @@ void ledger_refused(struct cluster *cluster, uint32_t number)
 
 /* Return the number that the records of the batch contain, and check the content of each record. */
 static uint32_t batch_number(
-    struct cluster *cluster, struct ledger_log *log, const struct batch_view *batch)
+    struct sim_cluster *cluster, struct ledger_log *log, const struct batch_view *batch)
 {
     struct record_reader reader;
     struct record_view record;
@@ -511,7 +513,8 @@ static uint32_t batch_number(
     return number;
 }
 
-void ledger_shown(struct cluster *cluster, struct ledger_log *log, const struct batch_view *batch)
+void ledger_shown(
+    struct sim_cluster *cluster, struct ledger_log *log, const struct batch_view *batch)
 {
     uint32_t number = batch_number(cluster, log, batch);
     const struct note *note = ledger_note(cluster, number);
@@ -533,7 +536,8 @@ void ledger_shown(struct cluster *cluster, struct ledger_log *log, const struct 
         log->visible = entry_end(entry);
 }
 
-void ledger_visible(struct cluster *cluster, struct ledger_log *log, int64_t floor, int64_t offset)
+void ledger_visible(
+    struct sim_cluster *cluster, struct ledger_log *log, int64_t floor, int64_t offset)
 {
     if (offset < floor)
         cluster_fail(cluster, "%s: visible up to %" PRId64 " only, it was %" PRId64 " before",
@@ -542,7 +546,8 @@ void ledger_visible(struct cluster *cluster, struct ledger_log *log, int64_t flo
         log->visible = offset;
 }
 
-void ledger_start(struct cluster *cluster, struct ledger_log *log, int64_t floor, int64_t offset)
+void ledger_start(
+    struct sim_cluster *cluster, struct ledger_log *log, int64_t floor, int64_t offset)
 {
     if (offset < floor || (offset > 0 && log->topic->slot != SLOT_SHORT))
         cluster_fail(
@@ -571,7 +576,7 @@ static struct sequel *sequel_of(struct sequel *sequels, size_t *count, int64_t p
     return &sequels[(*count)++];
 }
 
-void ledger_check(struct cluster *cluster, struct ledger_log *log, int64_t first, int64_t end)
+void ledger_check(struct sim_cluster *cluster, struct ledger_log *log, int64_t first, int64_t end)
 {
     struct sequel *sequels = mem_zalloc(log->count + 1, sizeof(*sequels));
     size_t sequel_count = 0;
@@ -605,7 +610,7 @@ void ledger_check(struct cluster *cluster, struct ledger_log *log, int64_t first
 
 /* ---- ends of lives ---- */
 
-static bool survives_power(const struct cluster *cluster, const struct entry *entry)
+static bool survives_power(const struct sim_cluster *cluster, const struct entry *entry)
 {
     const struct note *note = &cluster->ledger.notes[entry->number];
     return entry->durable || entry->known < cluster->ledger.durable_moment ||
@@ -613,7 +618,7 @@ static bool survives_power(const struct cluster *cluster, const struct entry *en
                cluster->server.sim.now_ns - entry->known_ns > interval_slack_ns);
 }
 
-static void log_power(struct ledger_log *log, const struct cluster *cluster)
+static void log_power(struct ledger_log *log, const struct sim_cluster *cluster)
 {
     size_t sure = log->count;
     while (sure > 0 &&
@@ -635,7 +640,7 @@ static void log_kill(struct ledger_log *log)
         log->visible = entry_end(&log->entries[sure - 1]);
 }
 
-void ledger_crash(struct cluster *cluster, bool power)
+void ledger_crash(struct sim_cluster *cluster, bool power)
 {
     struct ledger *ledger = &cluster->ledger;
     ledger->powers += power;
@@ -651,7 +656,7 @@ void ledger_crash(struct cluster *cluster, bool power)
     }
 }
 
-void ledger_settle(struct cluster *cluster)
+void ledger_settle(struct sim_cluster *cluster)
 {
     struct ledger *ledger = &cluster->ledger;
     for (size_t i = 0; i < ledger->topic_count; i++) {

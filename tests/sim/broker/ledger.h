@@ -25,7 +25,7 @@
 #include "protocol/kafka/uuid.h"
 #include "storage/topic_config.h"
 
-struct cluster;
+struct sim_cluster;
 
 enum { LEDGER_PARTITIONS_MAX = 8, LEDGER_TOPICS_MAX = 256, LEDGER_CONFIGS_MAX = 3 };
 
@@ -131,15 +131,16 @@ void ledger_done(struct ledger *ledger);
 
 /* ---- topics ---- */
 
-struct ledger_topic *ledger_topic(struct cluster *cluster, const struct uuid *id);
+struct ledger_topic *ledger_topic(struct sim_cluster *cluster, const struct uuid *id);
 /* Return the topic that a response contains. `sent`: the moment at which the request was sent. */
 struct ledger_topic *ledger_meet(
-    struct cluster *cluster, int slot, const struct uuid *id, uint64_t sent);
+    struct sim_cluster *cluster, int slot, const struct uuid *id, uint64_t sent);
 /* Handle a response that says that the topic does not exist. Fail if it must exist. */
-void ledger_miss(struct cluster *cluster, struct ledger_topic *topic, uint64_t sent);
+void ledger_miss(struct sim_cluster *cluster, struct ledger_topic *topic, uint64_t sent);
 void ledger_partitions(
-    struct cluster *cluster, struct ledger_topic *topic, int32_t floor, int32_t count);
-void ledger_epoch(struct cluster *cluster, struct ledger_log *log, int32_t floor, int32_t epoch);
+    struct sim_cluster *cluster, struct ledger_topic *topic, int32_t floor, int32_t count);
+void ledger_epoch(
+    struct sim_cluster *cluster, struct ledger_log *log, int32_t floor, int32_t epoch);
 /* Return the slot of a topic name; SLOT_COUNT: not a topic of the simulation. */
 int ledger_slot(struct bytes name);
 enum level ledger_level(int slot, int16_t acks);
@@ -159,39 +160,42 @@ struct batch_wish {
     size_t value_max;
 };
 /* Build a batch, store its hash, and return its number. */
-uint32_t ledger_build(struct cluster *cluster, const struct batch_wish *wish, struct out *out);
-struct note *ledger_note(struct cluster *cluster, uint32_t number);
-void ledger_sent(struct cluster *cluster, uint32_t number);
+uint32_t ledger_build(struct sim_cluster *cluster, const struct batch_wish *wish, struct out *out);
+struct note *ledger_note(struct sim_cluster *cluster, uint32_t number);
+void ledger_sent(struct sim_cluster *cluster, uint32_t number);
 /* Handle the acknowledgement of a batch. */
 void ledger_acked(
-    struct cluster *cluster, uint32_t number, struct ledger_topic *topic, int64_t base_offset);
+    struct sim_cluster *cluster, uint32_t number, struct ledger_topic *topic, int64_t base_offset);
 /* Note that the broker has refused the batch. */
-void ledger_refused(struct cluster *cluster, uint32_t number);
+void ledger_refused(struct sim_cluster *cluster, uint32_t number);
 /* Check a batch that a consumer has read. */
-void ledger_shown(struct cluster *cluster, struct ledger_log *log, const struct batch_view *batch);
+void ledger_shown(
+    struct sim_cluster *cluster, struct ledger_log *log, const struct batch_view *batch);
 /* Check that a new producer id was never used before. */
-void ledger_producer_id(struct cluster *cluster, int64_t id);
+void ledger_producer_id(struct sim_cluster *cluster, int64_t id);
 /* Note that the broker has acknowledged a request as durable that was sent at the moment `sent`. So
  * everything that was known before this moment is durable, too. */
-void ledger_durable(struct cluster *cluster, uint64_t sent);
+void ledger_durable(struct sim_cluster *cluster, uint64_t sent);
 
 /* Return the entry that contains the offset, or NULL. */
 struct entry *ledger_entry(struct ledger_log *log, int64_t offset);
 /* Check the high watermark of a response. floor: log->visible when the request was sent. */
-void ledger_visible(struct cluster *cluster, struct ledger_log *log, int64_t floor, int64_t offset);
-void ledger_start(struct cluster *cluster, struct ledger_log *log, int64_t floor, int64_t offset);
+void ledger_visible(
+    struct sim_cluster *cluster, struct ledger_log *log, int64_t floor, int64_t offset);
+void ledger_start(
+    struct sim_cluster *cluster, struct ledger_log *log, int64_t floor, int64_t offset);
 /* Check a log that was read from `first` to `end`: no holes, and the sequences of every producer
  * are complete. */
-void ledger_check(struct cluster *cluster, struct ledger_log *log, int64_t first, int64_t end);
+void ledger_check(struct sim_cluster *cluster, struct ledger_log *log, int64_t first, int64_t end);
 /* Return "topic-3" in static memory. */
 const char *ledger_name(const struct ledger_log *log);
 
 /* ---- ends of lives ---- */
 
-void ledger_crash(struct cluster *cluster, bool power);
+void ledger_crash(struct sim_cluster *cluster, bool power);
 /* Note that recovery or a clean stop has ended: the present content of the logs is now final. */
-void ledger_settle(struct cluster *cluster);
+void ledger_settle(struct sim_cluster *cluster);
 /* Return whether a power cut may lose acknowledged batches of this topic. */
-bool ledger_may_lose(const struct cluster *cluster, int slot, int16_t acks);
+bool ledger_may_lose(const struct sim_cluster *cluster, int slot, int16_t acks);
 
 #endif

@@ -26,7 +26,7 @@ enum {
 };
 
 struct offsets_call {
-    struct call call; /* must be the first member */
+    struct sim_call call; /* must be the first member */
     struct committer committer;
     /* the committed offset of each partition; 0: the partition is not part of this call */
     int64_t offsets[GROUP_MODEL_KEYS];
@@ -34,7 +34,7 @@ struct offsets_call {
 };
 
 static struct offsets_call *call_make(
-    void (*answered)(struct client *client, struct call *call, void *response), int group)
+    void (*answered)(struct sim_client *client, struct sim_call *call, void *response), int group)
 {
     struct offsets_call *call = mem_zalloc(1, sizeof(*call));
     call->call.answered = answered;
@@ -59,7 +59,7 @@ static bool is_member(const struct committer *committer)
 
 /* Return the number of a partition in the model (its key, see group_model.h); -1: the partition
  * does not belong to the model. */
-static int key_of(const struct cluster *cluster, struct bytes name, const struct uuid *id,
+static int key_of(const struct sim_cluster *cluster, struct bytes name, const struct uuid *id,
     bool by_id, int32_t partition)
 {
     for (int t = 0; t < GROUP_MODEL_TOPICS; t++) {
@@ -74,9 +74,9 @@ static int key_of(const struct cluster *cluster, struct bytes name, const struct
 
 /* ---- OffsetCommit ---- */
 
-static void commit_row(struct client *client, struct offsets_call *call, int key, int16_t error)
+static void commit_row(struct sim_client *client, struct offsets_call *call, int key, int16_t error)
 {
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     struct committer *committer = &call->committer;
     if (key < 0 || call->offsets[key] == 0)
         cluster_fail(cluster, "%s: OffsetCommit answers for another partition", client->name);
@@ -93,11 +93,11 @@ static void commit_row(struct client *client, struct offsets_call *call, int key
         group_model_accepted(cluster, &committer->claim, "a commit");
 }
 
-static void committed(struct client *client, struct call *base, void *body)
+static void committed(struct sim_client *client, struct sim_call *base, void *body)
 {
     struct offsets_call *call = container_of(base, struct offsets_call, call);
     const struct offset_commit_response *response = body;
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     call->committer.claim.sent = base->sent;
     for (int32_t t = 0; response && t < response->topics_count; t++) {
         const struct offset_commit_response_topic *topic = &response->topics[t];
@@ -118,7 +118,7 @@ static void committed(struct client *client, struct call *base, void *body)
     mem_free(call);
 }
 
-struct bytes offset_note(struct cluster *cluster, int64_t offset)
+struct bytes offset_note(struct sim_cluster *cluster, int64_t offset)
 {
     char *text = scratch_alloc(cluster, 64);
     int len = snprintf(text, 64, "offset %" PRId64, offset);
@@ -128,7 +128,7 @@ struct bytes offset_note(struct cluster *cluster, int64_t offset)
 }
 
 /* Set a retention time in some of the commit requests. */
-static void keep_for(struct cluster *cluster, const struct offsets_call *call, int16_t version,
+static void keep_for(struct sim_cluster *cluster, const struct offsets_call *call, int16_t version,
     struct offset_commit_request *request)
 {
     if (!cluster->group_model.retention_ms || version > COMMIT_KEEPS_LAST ||
@@ -141,9 +141,9 @@ static void keep_for(struct cluster *cluster, const struct offsets_call *call, i
                 request->retention_time_ms);
 }
 
-void offsets_commit(struct client *client, const struct committer *committer)
+void offsets_commit(struct sim_client *client, const struct committer *committer)
 {
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     struct offset_commit_request request;
     int16_t version = client_version(client, API_OFFSET_COMMIT,
         committer->follows       ? 9
@@ -194,9 +194,9 @@ struct told {
 };
 
 static void fetch_row(
-    struct client *client, struct offsets_call *call, int key, const struct told *told)
+    struct sim_client *client, struct offsets_call *call, int key, const struct told *told)
 {
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     bool unstable = told->error == KAFKA_ERROR_UNSTABLE_OFFSET_COMMIT && call->stable;
     if (key < 0 || (told->error && !unstable))
         cluster_fail(
@@ -216,10 +216,10 @@ static void fetch_row(
             told->offset);
 }
 
-static void rows_of_group(
-    struct client *client, struct offsets_call *call, const struct offset_fetch_response *response)
+static void rows_of_group(struct sim_client *client, struct offsets_call *call,
+    const struct offset_fetch_response *response)
 {
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     if (response->groups_count != 1 || response->groups[0].error_code)
         cluster_fail(cluster, "%s: OffsetFetch: no such group", client->name);
     for (int32_t t = 0; t < response->groups[0].topics_count; t++) {
@@ -236,10 +236,10 @@ static void rows_of_group(
     }
 }
 
-static void rows_of_old(
-    struct client *client, struct offsets_call *call, const struct offset_fetch_response *response)
+static void rows_of_old(struct sim_client *client, struct offsets_call *call,
+    const struct offset_fetch_response *response)
 {
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     if (response->error_code)
         cluster_fail(
             cluster, "%s: OffsetFetch: %s", client->name, error_name(response->error_code));
@@ -255,7 +255,7 @@ static void rows_of_old(
     }
 }
 
-static void fetched(struct client *client, struct call *base, void *body)
+static void fetched(struct sim_client *client, struct sim_call *base, void *body)
 {
     struct offsets_call *call = container_of(base, struct offsets_call, call);
     if (!body) {
@@ -280,7 +280,8 @@ static void fetched(struct client *client, struct call *base, void *body)
 
 /* Fill in the topics and partitions whose bits are set in `keys`. Versions 1 to 7 of OffsetFetch
  * use other structs than later versions, so fill in both. */
-static void ask_rows(struct cluster *cluster, struct offset_fetch_request *request, uint32_t keys)
+static void ask_rows(
+    struct sim_cluster *cluster, struct offset_fetch_request *request, uint32_t keys)
 {
     struct offset_fetch_request_group *group = request->groups;
     group->topics = scratch_array(cluster, &offset_fetch_request_topics_table, GROUP_MODEL_KEYS);
@@ -301,9 +302,9 @@ static void ask_rows(struct cluster *cluster, struct offset_fetch_request *reque
     }
 }
 
-void offsets_fetch(struct client *client, int party_group)
+void offsets_fetch(struct sim_client *client, int party_group)
 {
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     struct offsets_call *call = call_make(fetched, party_group);
     struct offset_fetch_request request;
     codec_defaults(&offset_fetch_request_message, &request);
@@ -328,12 +329,13 @@ void offsets_fetch(struct client *client, int party_group)
 /* ---- transactions ---- */
 
 struct spender_call {
-    struct call call; /* must be the first member */
+    struct sim_call call; /* must be the first member */
     struct spender *spender;
 };
 
-static void ask(struct client *client, struct spender *spender, int16_t api, int16_t version,
-    const void *request, void (*answered)(struct client *client, struct call *call, void *response))
+static void ask(struct sim_client *client, struct spender *spender, int16_t api, int16_t version,
+    const void *request,
+    void (*answered)(struct sim_client *client, struct sim_call *call, void *response))
 {
     struct spender_call *call = mem_zalloc(1, sizeof(*call));
     call->call.answered = answered;
@@ -342,14 +344,14 @@ static void ask(struct client *client, struct spender *spender, int16_t api, int
     client_send(client, &call->call, api, version, request, false);
 }
 
-static struct spender *finish_spender_call(struct call *call)
+static struct spender *finish_spender_call(struct sim_call *call)
 {
     struct spender *spender = container_of(call, struct spender_call, call)->spender;
     spender->waiting = false;
     return spender;
 }
 
-static void call_free(struct call *call)
+static void call_free(struct sim_call *call)
 {
     mem_free(container_of(call, struct spender_call, call));
 }
@@ -369,7 +371,7 @@ bool spender_is_busy(const struct spender *spender)
 }
 
 /* Report the outcome of the transaction's offsets to the model. */
-static void resolve(struct client *client, struct spender *spender, enum commit_outcome outcome)
+static void resolve(struct sim_client *client, struct spender *spender, enum commit_outcome outcome)
 {
     for (int key = 0; key < GROUP_MODEL_KEYS; key++) {
         if (spender->offsets[key])
@@ -380,8 +382,8 @@ static void resolve(struct client *client, struct spender *spender, enum commit_
     }
 }
 
-static void each_held(struct client *client, const struct spender *spender,
-    void (*each)(struct cluster *cluster, int group, int key, int64_t offset))
+static void each_held(struct sim_client *client, const struct spender *spender,
+    void (*each)(struct sim_cluster *cluster, int group, int key, int64_t offset))
 {
     for (int key = 0; key < GROUP_MODEL_KEYS; key++)
         if (spender->offsets[key])
@@ -390,7 +392,7 @@ static void each_held(struct client *client, const struct spender *spender,
 
 /* Handle the error that the producer is fenced: another producer uses its transactional id, or the
  * transaction has timed out. */
-static void fenced(struct client *client, struct spender *spender, enum commit_outcome outcome)
+static void fenced(struct sim_client *client, struct spender *spender, enum commit_outcome outcome)
 {
     struct totals *totals = client->cluster->totals;
     bool asked = spender->stage == SPENDING_END && spender->commits;
@@ -411,9 +413,9 @@ static bool passes(int16_t error)
 
 /* Handle the error code of a response. Returns true if there was no error. */
 static bool is_fine(
-    struct client *client, struct spender *spender, const struct call *call, int16_t error)
+    struct sim_client *client, struct spender *spender, const struct sim_call *call, int16_t error)
 {
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     bool zombie =
         group_model_fenced(cluster, spender->producer, spender->id, spender->epoch, call->sent);
     switch (error) {
@@ -441,7 +443,7 @@ static bool is_fine(
     return false;
 }
 
-static void init_told(struct client *client, struct call *call, void *body)
+static void init_told(struct sim_client *client, struct sim_call *call, void *body)
 {
     struct spender *spender = finish_spender_call(call);
     const struct init_producer_id_response *response = body;
@@ -458,7 +460,7 @@ static void init_told(struct client *client, struct call *call, void *body)
     call_free(call);
 }
 
-static void ask_init(struct client *client, struct spender *spender)
+static void ask_init(struct sim_client *client, struct spender *spender)
 {
     struct init_producer_id_request request;
     codec_defaults(&init_producer_id_request_message, &request);
@@ -470,9 +472,9 @@ static void ask_init(struct client *client, struct spender *spender)
 }
 
 void spender_begin(
-    struct client *client, struct spender *spender, const struct committer *committer)
+    struct sim_client *client, struct spender *spender, const struct committer *committer)
 {
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     if (!spender->named) {
         spender->stage = SPENDING_INIT;
         return;
@@ -487,7 +489,7 @@ void spender_begin(
     spender->stage = spender->v2 ? SPENDING_OFFSETS : SPENDING_ADD;
 }
 
-static void added(struct client *client, struct call *call, void *body)
+static void added(struct sim_client *client, struct sim_call *call, void *body)
 {
     struct spender *spender = finish_spender_call(call);
     const struct add_offsets_to_txn_response *response = body;
@@ -496,7 +498,7 @@ static void added(struct client *client, struct call *call, void *body)
     call_free(call);
 }
 
-static void ask_add(struct client *client, struct spender *spender)
+static void ask_add(struct sim_client *client, struct spender *spender)
 {
     struct add_offsets_to_txn_request request;
     codec_defaults(&add_offsets_to_txn_request_message, &request);
@@ -516,7 +518,7 @@ static bool is_refusal(int16_t error)
            error == KAFKA_ERROR_FENCED_INSTANCE_ID || error == KAFKA_ERROR_STALE_MEMBER_EPOCH;
 }
 
-static void spent(struct client *client, struct call *call, void *body)
+static void spent(struct sim_client *client, struct sim_call *call, void *body)
 {
     struct spender *spender = finish_spender_call(call);
     struct committer *committer = &spender->committer;
@@ -543,9 +545,9 @@ static void spent(struct client *client, struct call *call, void *body)
     call_free(call);
 }
 
-static void ask_offsets(struct client *client, struct spender *spender)
+static void ask_offsets(struct sim_client *client, struct spender *spender)
 {
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     const struct committer *committer = &spender->committer;
     struct txn_offset_commit_request request;
     codec_defaults(&txn_offset_commit_request_message, &request);
@@ -583,7 +585,7 @@ static void ask_offsets(struct client *client, struct spender *spender)
     }
 }
 
-static void ended(struct client *client, struct call *call, void *body)
+static void ended(struct sim_client *client, struct sim_call *call, void *body)
 {
     struct spender *spender = finish_spender_call(call);
     const struct end_txn_response *response = body;
@@ -605,7 +607,7 @@ static void ended(struct client *client, struct call *call, void *body)
     call_free(call);
 }
 
-static void ask_end(struct client *client, struct spender *spender)
+static void ask_end(struct sim_client *client, struct spender *spender)
 {
     struct end_txn_request request;
     codec_defaults(&end_txn_request_message, &request);
@@ -620,7 +622,7 @@ static void ask_end(struct client *client, struct spender *spender)
         spender->v2 ? 5 : (int16_t)cluster_pick(client->cluster, 0, 4), &request, ended);
 }
 
-void spender_step(struct client *client, struct spender *spender)
+void spender_step(struct sim_client *client, struct spender *spender)
 {
     /* While the group is closed, wait longer, so that its offsets may expire during the
      * transaction. */

@@ -16,18 +16,18 @@ struct committer {
     /* the client uses the consumer protocol (KIP-848), so claim.generation is the member epoch */
     bool follows;
     /* Called for each partition of a commit that the broker refused. */
-    void (*refused)(struct client *client, const struct call *call,
+    void (*refused)(struct sim_client *client, const struct sim_call *call,
         const struct group_model_claim *claim, int16_t error);
 };
 
 /* Commit offsets for some of the partitions in committer->keys, chosen at random; perhaps for
  * none. */
-void offsets_commit(struct client *client, const struct committer *committer);
-void offsets_fetch(struct client *client, int group);
+void offsets_commit(struct sim_client *client, const struct committer *committer);
+void offsets_fetch(struct sim_client *client, int group);
 
 /* Return the metadata that is committed with an offset, in cluster->scratch. OffsetFetch must
  * return the same text. */
-struct bytes offset_note(struct cluster *cluster, int64_t offset);
+struct bytes offset_note(struct sim_cluster *cluster, int64_t offset);
 
 /* ---- in a transaction (KIP-98, KIP-447) ---- */
 
@@ -47,9 +47,9 @@ struct spender {
 
 /* Begin a transaction that commits offsets of this member. */
 void spender_begin(
-    struct client *client, struct spender *spender, const struct committer *committer);
+    struct sim_client *client, struct spender *spender, const struct committer *committer);
 /* Send the next request of the transaction, if there is one. */
-void spender_step(struct client *client, struct spender *spender);
+void spender_step(struct sim_client *client, struct spender *spender);
 /* Return whether a transaction is open. */
 bool spender_is_busy(const struct spender *spender);
 

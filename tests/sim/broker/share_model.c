@@ -34,7 +34,7 @@ struct shared_record *share_model_item(struct share_model *model, int part, int6
     return &p->items[offset];
 }
 
-static void see(struct cluster *cluster, int part, int64_t offset, uint32_t number)
+static void see(struct sim_cluster *cluster, int part, int64_t offset, uint32_t number)
 {
     struct shared_record *item = share_model_item(share_model_of(cluster), part, offset);
     if (item->known && item->number != number)
@@ -46,7 +46,7 @@ static void see(struct cluster *cluster, int part, int64_t offset, uint32_t numb
 }
 
 void share_model_stocked(
-    struct cluster *cluster, int part, int64_t base, uint32_t number, int32_t count)
+    struct sim_cluster *cluster, int part, int64_t base, uint32_t number, int32_t count)
 {
     for (int32_t i = 0; i < count; i++) {
         see(cluster, part, base + i, number + (uint32_t)i);
@@ -55,7 +55,7 @@ void share_model_stocked(
     share_model_of(cluster)->counts->produced += (uint64_t)count;
 }
 
-static bool is_held(struct cluster *cluster, const struct shared_record *item)
+static bool is_held(struct sim_cluster *cluster, const struct shared_record *item)
 {
     return item->seat >= 0 && item->life == cluster->life &&
            item->sure_ns > cluster->server.sim.now_ns &&
@@ -63,13 +63,13 @@ static bool is_held(struct cluster *cluster, const struct shared_record *item)
            share_model_of(cluster)->seats[item->seat]->socket.connection;
 }
 
-bool share_model_holds(struct cluster *cluster, int part, int64_t offset, int seat)
+bool share_model_holds(struct sim_cluster *cluster, int part, int64_t offset, int seat)
 {
     const struct shared_record *item = share_model_item(share_model_of(cluster), part, offset);
     return item->seat == seat && is_held(cluster, item);
 }
 
-void share_model_given(struct cluster *cluster, const struct delivery *delivery)
+void share_model_given(struct sim_cluster *cluster, const struct delivery *delivery)
 {
     struct share_model *model = share_model_of(cluster);
     see(cluster, delivery->part, delivery->offset, delivery->number);
@@ -117,7 +117,7 @@ static bool is_through(const struct share_model_part *part, const struct shared_
 }
 
 void share_model_started(
-    struct cluster *cluster, int part, int64_t start, int64_t lag, uint64_t sent)
+    struct sim_cluster *cluster, int part, int64_t start, int64_t lag, uint64_t sent)
 {
     struct share_model *model = share_model_of(cluster);
     struct share_model_part *p = &model->parts[part];
@@ -140,7 +140,7 @@ void share_model_started(
     p->lag = lag;
 }
 
-bool share_model_is_empty(struct cluster *cluster)
+bool share_model_is_empty(struct sim_cluster *cluster)
 {
     const struct share_model *model = share_model_of(cluster);
     for (int part = 0; part < SHARE_MODEL_PARTS; part++) {

@@ -72,7 +72,7 @@ struct share_model_part {
 struct share_model {
     struct share_model_part parts[SHARE_MODEL_PARTS];
     struct uuid ids[SHARE_MODEL_TOPICS]; /* zero: not created yet */
-    struct client *seats[SHARE_MODEL_SEATS];
+    struct sim_client *seats[SHARE_MODEL_SEATS];
     /* number of ended share sessions of each member; their records may go to any member */
     uint64_t sessions[SHARE_MODEL_SEATS];
     bool ready; /* the group's configuration is set */
@@ -85,7 +85,7 @@ struct share_model {
 };
 
 /* Return the model of a cluster. sim_shares.c defines this function. */
-struct share_model *share_model_of(struct cluster *cluster);
+struct share_model *share_model_of(struct sim_cluster *cluster);
 void share_model_done(struct share_model *model);
 /* Return the index of a partition in the model; -1: the partition does not belong to the model. */
 int share_model_part_of(
@@ -94,7 +94,7 @@ struct shared_record *share_model_item(struct share_model *model, int part, int6
 
 /* Note that a Produce request with `count` records was acknowledged. */
 void share_model_stocked(
-    struct cluster *cluster, int part, int64_t base, uint32_t number, int32_t count);
+    struct sim_cluster *cluster, int part, int64_t base, uint32_t number, int32_t count);
 /* A record that a fetch response delivers to a member. */
 struct delivery {
     int part, seat, delivery;
@@ -103,16 +103,16 @@ struct delivery {
     uint64_t sent;
     int64_t sent_ns;
 };
-void share_model_given(struct cluster *cluster, const struct delivery *delivery);
+void share_model_given(struct sim_cluster *cluster, const struct delivery *delivery);
 /* Return whether the member certainly holds the record now. */
-bool share_model_holds(struct cluster *cluster, int part, int64_t offset, int seat);
+bool share_model_holds(struct sim_cluster *cluster, int part, int64_t offset, int seat);
 /* Check the start offset and lag of the group that were requested at `sent`. */
 void share_model_started(
-    struct cluster *cluster, int part, int64_t start, int64_t lag, uint64_t sent);
+    struct sim_cluster *cluster, int part, int64_t start, int64_t lag, uint64_t sent);
 /* Return whether all records have been accepted or rejected, or have reached the delivery limit.
  * Call it after the end of all faults. */
-bool share_model_is_empty(struct cluster *cluster);
+bool share_model_is_empty(struct sim_cluster *cluster);
 
-struct client *sim_share_member_create(struct cluster *cluster, int seat);
+struct sim_client *sim_share_member_create(struct sim_cluster *cluster, int seat);
 
 #endif

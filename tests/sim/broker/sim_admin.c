@@ -26,8 +26,8 @@ enum {
 };
 
 struct sim_admin {
-    struct client client; /* must be the first member */
-    int made;             /* number of stable topics that exist */
+    struct sim_client client; /* must be the first member */
+    int made;                 /* number of stable topics that exist */
     bool busy;
     char cluster_id[64];
     /* A configuration value that only this client changes, and always increases: the last requested
@@ -36,7 +36,7 @@ struct sim_admin {
 };
 
 struct admin_call {
-    struct call call; /* must be the first member */
+    struct sim_call call; /* must be the first member */
     int slot;
     struct ledger_topic *topic;
     int32_t count;
@@ -45,13 +45,13 @@ struct admin_call {
     int32_t setting;
 };
 
-static struct sim_admin *admin_of(struct client *client)
+static struct sim_admin *admin_of(struct sim_client *client)
 {
     return container_of(client, struct sim_admin, client);
 }
 
 static struct admin_call *call_make(int slot, struct ledger_topic *topic,
-    void (*answered)(struct client *client, struct call *call, void *response))
+    void (*answered)(struct sim_client *client, struct sim_call *call, void *response))
 {
     struct admin_call *call = mem_zalloc(1, sizeof(*call));
     call->call.answered = answered;
@@ -60,7 +60,7 @@ static struct admin_call *call_make(int slot, struct ledger_topic *topic,
     return call;
 }
 
-static bool passes(const struct cluster *cluster, int16_t error)
+static bool passes(const struct sim_cluster *cluster, int16_t error)
 {
     return (error == KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER && cluster->stopping) ||
            (error == KAFKA_ERROR_KAFKA_STORAGE_ERROR &&
@@ -70,11 +70,11 @@ static bool passes(const struct cluster *cluster, int16_t error)
 
 /* ---- CreateTopics ---- */
 
-static void created(struct client *client, struct call *base, void *body)
+static void created(struct sim_client *client, struct sim_call *base, void *body)
 {
     struct admin_call *call = container_of(base, struct admin_call, call);
     const struct create_topics_response *response = body;
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     admin_of(client)->busy = false;
     if (!response) {
         mem_free(call);
@@ -103,7 +103,7 @@ static void created(struct client *client, struct call *base, void *body)
 
 static void create(struct sim_admin *admin, int slot)
 {
-    struct cluster *cluster = admin->client.cluster;
+    struct sim_cluster *cluster = admin->client.cluster;
     const struct slot_info *info = &slots[slot];
     struct ledger_topic *topic = cluster->ledger.newest[slot];
     struct admin_call *call = call_make(slot, topic, created);
@@ -129,11 +129,11 @@ static void create(struct sim_admin *admin, int slot)
 
 /* ---- DeleteTopics ---- */
 
-static void deleted(struct client *client, struct call *base, void *body)
+static void deleted(struct sim_client *client, struct sim_call *base, void *body)
 {
     struct admin_call *call = container_of(base, struct admin_call, call);
     const struct delete_topics_response *response = body;
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     admin_of(client)->busy = false;
     if (!response) {
         mem_free(call);
@@ -157,7 +157,7 @@ static void deleted(struct client *client, struct call *base, void *body)
 
 static void delete (struct sim_admin *admin, struct ledger_topic *topic)
 {
-    struct cluster *cluster = admin->client.cluster;
+    struct sim_cluster *cluster = admin->client.cluster;
     struct admin_call *call = call_make(topic->slot, topic, deleted);
     struct delete_topics_request request;
     int16_t version = client_version(&admin->client, API_DELETE_TOPICS, 1);
@@ -182,11 +182,11 @@ static void delete (struct sim_admin *admin, struct ledger_topic *topic)
 
 /* ---- CreatePartitions ---- */
 
-static void grown(struct client *client, struct call *base, void *body)
+static void grown(struct sim_client *client, struct sim_call *base, void *body)
 {
     struct admin_call *call = container_of(base, struct admin_call, call);
     const struct create_partitions_response *response = body;
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     admin_of(client)->busy = false;
     if (response && response->results[0].error_code == 0) {
         cluster->totals->grown++;
@@ -202,7 +202,7 @@ static void grown(struct client *client, struct call *base, void *body)
 
 static void grow(struct sim_admin *admin, struct ledger_topic *topic)
 {
-    struct cluster *cluster = admin->client.cluster;
+    struct sim_cluster *cluster = admin->client.cluster;
     struct admin_call *call = call_make(topic->slot, topic, grown);
     struct create_partitions_request request;
     codec_defaults(&create_partitions_request_message, &request);
@@ -221,7 +221,7 @@ static void grow(struct sim_admin *admin, struct ledger_topic *topic)
 
 /* ---- descriptions ---- */
 
-static void cluster_described(struct client *client, struct call *call, void *body)
+static void cluster_described(struct sim_client *client, struct sim_call *call, void *body)
 {
     struct sim_admin *admin = admin_of(client);
     const struct describe_cluster_response *response = body;
@@ -240,8 +240,8 @@ static void cluster_described(struct client *client, struct call *call, void *bo
 
 static void describe_cluster(struct sim_admin *admin)
 {
-    struct client *client = &admin->client;
-    struct call *call = mem_zalloc(1, sizeof(*call));
+    struct sim_client *client = &admin->client;
+    struct sim_call *call = mem_zalloc(1, sizeof(*call));
     struct describe_cluster_request request;
     codec_defaults(&describe_cluster_request_message, &request);
     call->answered = cluster_described;
@@ -249,11 +249,11 @@ static void describe_cluster(struct sim_admin *admin)
         &request, false);
 }
 
-static void configs_described(struct client *client, struct call *base, void *body)
+static void configs_described(struct sim_client *client, struct sim_call *base, void *body)
 {
     struct admin_call *call = container_of(base, struct admin_call, call);
     const struct describe_configs_response *response = body;
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     const struct slot_info *info = &slots[call->slot];
     for (int i = 0; response && info->configs[2 * i]; i++) {
         const struct describe_configs_response_result *result = &response->results[0];
@@ -272,8 +272,8 @@ static void configs_described(struct client *client, struct call *base, void *bo
 
 static void describe_configs(struct sim_admin *admin, int slot)
 {
-    struct client *client = &admin->client;
-    struct cluster *cluster = client->cluster;
+    struct sim_client *client = &admin->client;
+    struct sim_cluster *cluster = client->cluster;
     struct admin_call *call = call_make(slot, NULL, configs_described);
     struct describe_configs_request request;
     codec_defaults(&describe_configs_request_message, &request);
@@ -293,11 +293,11 @@ static struct bytes setting_name(struct sim_admin *admin)
     return bytes_text(admin->client.name);
 }
 
-static void setting_set(struct client *client, struct call *base, void *body)
+static void setting_set(struct sim_client *client, struct sim_call *base, void *body)
 {
     struct admin_call *call = container_of(base, struct admin_call, call);
     const struct incremental_alter_configs_response *response = body;
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     if (response) {
         int16_t error = response->responses[0].error_code;
         if (!error)
@@ -312,8 +312,8 @@ static void setting_set(struct client *client, struct call *base, void *body)
 
 static void set_setting(struct sim_admin *admin)
 {
-    struct client *client = &admin->client;
-    struct cluster *cluster = client->cluster;
+    struct sim_client *client = &admin->client;
+    struct sim_cluster *cluster = client->cluster;
     struct incremental_alter_configs_request request;
     char text[16];
     if (admin->setting_asked == SETTING_MOST)
@@ -339,7 +339,7 @@ static void set_setting(struct sim_admin *admin)
 
 /* Check the value that DescribeConfigs returned. It must be between the confirmed and the requested
  * value. */
-static void setting_told(struct client *client, struct call *base, void *body)
+static void setting_told(struct sim_client *client, struct sim_call *base, void *body)
 {
     struct admin_call *call = container_of(base, struct admin_call, call);
     const struct describe_configs_response *response = body;
@@ -369,8 +369,8 @@ static void setting_told(struct client *client, struct call *base, void *body)
 
 static void ask_setting(struct sim_admin *admin)
 {
-    struct client *client = &admin->client;
-    struct cluster *cluster = client->cluster;
+    struct sim_client *client = &admin->client;
+    struct sim_cluster *cluster = client->cluster;
     struct admin_call *call = call_make(0, NULL, setting_told);
     struct describe_configs_request request;
     struct bytes key = bytes_text("consumer.session.timeout.ms");
@@ -386,7 +386,7 @@ static void ask_setting(struct sim_admin *admin)
         client_version(client, API_DESCRIBE_CONFIGS, 1), &request, false);
 }
 
-static void groups_listed(struct client *client, struct call *call, void *body)
+static void groups_listed(struct sim_client *client, struct sim_call *call, void *body)
 {
     const struct list_groups_response *response = body;
     for (int32_t i = 0; response && i < response->groups_count; i++) {
@@ -402,8 +402,8 @@ static void groups_listed(struct client *client, struct call *call, void *body)
 
 static void list_groups(struct sim_admin *admin)
 {
-    struct client *client = &admin->client;
-    struct call *call = mem_zalloc(1, sizeof(*call));
+    struct sim_client *client = &admin->client;
+    struct sim_call *call = mem_zalloc(1, sizeof(*call));
     struct list_groups_request request;
     codec_defaults(&list_groups_request_message, &request);
     call->answered = groups_listed;
@@ -411,7 +411,7 @@ static void list_groups(struct sim_admin *admin)
         client, call, API_LIST_GROUPS, client_version(client, API_LIST_GROUPS, 0), &request, false);
 }
 
-static void group_described(struct client *client, struct call *call, void *body)
+static void group_described(struct sim_client *client, struct sim_call *call, void *body)
 {
     const struct describe_groups_response *response = body;
     if (response) {
@@ -431,9 +431,9 @@ static void group_described(struct client *client, struct call *call, void *body
 
 static void describe_group(struct sim_admin *admin)
 {
-    struct client *client = &admin->client;
-    struct cluster *cluster = client->cluster;
-    struct call *call = mem_zalloc(1, sizeof(*call));
+    struct sim_client *client = &admin->client;
+    struct sim_cluster *cluster = client->cluster;
+    struct sim_call *call = mem_zalloc(1, sizeof(*call));
     struct describe_groups_request request;
     codec_defaults(&describe_groups_request_message, &request);
     request.groups = scratch_alloc(cluster, sizeof(*request.groups));
@@ -447,7 +447,7 @@ static void describe_group(struct sim_admin *admin)
 
 /* ---- steps ---- */
 
-static bool is_there(const struct cluster *cluster, int slot)
+static bool is_there(const struct sim_cluster *cluster, int slot)
 {
     const struct ledger_topic *topic = cluster->ledger.newest[slot];
     return topic && topic->known && !topic->gone;
@@ -455,7 +455,7 @@ static bool is_there(const struct cluster *cluster, int slot)
 
 static void churn(struct sim_admin *admin)
 {
-    struct cluster *cluster = admin->client.cluster;
+    struct sim_cluster *cluster = admin->client.cluster;
     int slot = (int)cluster_pick(cluster, SLOT_CHURN_A, SLOT_CHURN_B);
     struct ledger_topic *topic = cluster->ledger.newest[slot];
     if (!is_there(cluster, slot) && cluster_chance(cluster, 2, 3))
@@ -470,7 +470,7 @@ static void churn(struct sim_admin *admin)
 
 static void grow_some(struct sim_admin *admin)
 {
-    struct cluster *cluster = admin->client.cluster;
+    struct sim_cluster *cluster = admin->client.cluster;
     int slot = cluster_chance(cluster, 1, 2) ? SLOT_SYNCED : SLOT_AUTO_A;
     struct ledger_topic *topic = cluster->ledger.newest[slot];
     if (is_there(cluster, slot) && topic->partitions_max < PARTITIONS_LIMIT)
@@ -479,7 +479,7 @@ static void grow_some(struct sim_admin *admin)
 
 static void look_around(struct sim_admin *admin)
 {
-    struct cluster *cluster = admin->client.cluster;
+    struct sim_cluster *cluster = admin->client.cluster;
     switch (random_below(&cluster->random, 8)) {
     case 0: sim_metadata_ask(&admin->client, METADATA_ALL, false); break;
     case 1:
@@ -498,10 +498,10 @@ static void look_around(struct sim_admin *admin)
     }
 }
 
-static void step(struct client *client)
+static void step(struct sim_client *client)
 {
     struct sim_admin *admin = admin_of(client);
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     client_again(client, admin->made < SLOT_STABLE_COUNT ? 5 : 150);
     /* after the faults the admin client sends nothing, so the broker may close the idle
      * connection */
@@ -527,18 +527,18 @@ static void step(struct client *client)
         look_around(admin);
 }
 
-static void lost(struct client *client)
+static void lost(struct sim_client *client)
 {
     admin_of(client)->busy = false;
 }
 
-static void destroy(struct client *client)
+static void destroy(struct sim_client *client)
 {
     client_done(client);
     mem_free(admin_of(client));
 }
 
-struct client *sim_admin_create(struct cluster *cluster, int index)
+struct sim_client *sim_admin_create(struct sim_cluster *cluster, int index)
 {
     struct sim_admin *admin = mem_zalloc(1, sizeof(*admin));
     client_init(&admin->client, cluster, "admin", index);

@@ -31,11 +31,11 @@ enum {
 };
 
 struct cast {
-    struct client *producers[PRODUCERS];
-    struct client *scanner;
+    struct sim_client *producers[PRODUCERS];
+    struct sim_client *scanner;
 };
 
-static struct cast cast_make(struct cluster *cluster)
+static struct cast cast_make(struct sim_cluster *cluster)
 {
     struct cast cast;
     cluster->group_model.topics[0] =
@@ -57,7 +57,7 @@ static struct cast cast_make(struct cluster *cluster)
 
 /* ---- the busy part ---- */
 
-static void trouble(struct cluster *cluster, const struct cast *cast)
+static void trouble(struct sim_cluster *cluster, const struct cast *cast)
 {
     switch (random_below(&cluster->random, 40000)) {
     case 0:
@@ -94,7 +94,7 @@ static void trouble(struct cluster *cluster, const struct cast *cast)
 /* ---- coming to rest ---- */
 
 /* Return the reason why the clients have not finished yet, or NULL. */
-static const char *unsettled(struct cluster *cluster, const struct cast *cast)
+static const char *unsettled(struct sim_cluster *cluster, const struct cast *cast)
 {
     for (int i = 0; i < PRODUCERS; i++) {
         if (sim_producer_pending(cast->producers[i]))
@@ -103,7 +103,7 @@ static const char *unsettled(struct cluster *cluster, const struct cast *cast)
     return sim_members_unsettled(cluster);
 }
 
-static void settle(struct cluster *cluster, const struct cast *cast)
+static void settle(struct sim_cluster *cluster, const struct cast *cast)
 {
     const char *why = "";
     for (int64_t ms = 0; ms < SETTLE_MS_MAX; ms += SETTLE_MS_STEP) {
@@ -115,7 +115,7 @@ static void settle(struct cluster *cluster, const struct cast *cast)
     cluster_fail(cluster, "faults have ended, and yet: %s", why);
 }
 
-static void scan(struct cluster *cluster, const struct cast *cast)
+static void scan(struct sim_cluster *cluster, const struct cast *cast)
 {
     /* whether this function has begun a scan; an earlier scan may still be running */
     bool begun = false;
@@ -133,14 +133,15 @@ static void scan(struct cluster *cluster, const struct cast *cast)
 
 /* Stop the clients from sending requests, and check that the broker then uses no memory for
  * requests. */
-static void rest(struct cluster *cluster)
+static void rest(struct sim_cluster *cluster)
 {
     cluster->quiet = true;
     cluster_run(cluster, QUIET_MS);
     list_foreach (node, &cluster->clients) {
-        struct client *client = list_entry(node, struct client, link);
+        struct sim_client *client = list_entry(node, struct sim_client, link);
         if (client->call_count) {
-            const struct call *call = list_entry(list_first(&client->calls), struct call, link);
+            const struct sim_call *call =
+                list_entry(list_first(&client->calls), struct sim_call, link);
             cluster_fail(cluster, "%s: %s %d (%" PRId32 ") was never answered", client->name,
                 call->schema->name, call->version, call->correlation);
         }
@@ -154,7 +155,7 @@ static void rest(struct cluster *cluster)
     cluster->quiet = false;
 }
 
-static void finish(struct cluster *cluster, const struct cast *cast)
+static void finish(struct sim_cluster *cluster, const struct cast *cast)
 {
     cluster_log(cluster, "cluster: faults have ended");
     cluster_end_faults(cluster);
@@ -172,7 +173,7 @@ static void finish(struct cluster *cluster, const struct cast *cast)
 
 static uint64_t run(void *totals, uint64_t seed, uint64_t steps, bool verbose)
 {
-    struct cluster *cluster = mem_zalloc(1, sizeof(*cluster));
+    struct sim_cluster *cluster = mem_zalloc(1, sizeof(*cluster));
     cluster_init(cluster, seed, verbose, totals, (const char *[]){ NULL });
     struct cast cast = cast_make(cluster);
     for (uint64_t i = 0; i < steps; i++) {

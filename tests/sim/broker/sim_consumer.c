@@ -33,7 +33,7 @@ struct cursor_place {
 };
 
 struct sim_consumer {
-    struct client client; /* must be the first member */
+    struct sim_client client; /* must be the first member */
     struct cursor_place cursors[CURSORS];
 };
 
@@ -46,14 +46,14 @@ struct fetch_part {
 };
 
 struct fetch_call {
-    struct call call; /* must be the first member */
+    struct sim_call call; /* must be the first member */
     int32_t max_wait_ms, min_bytes;
     int count;
     bool nothing_new; /* when the request was sent, no partition had new records */
     struct fetch_part parts[CURSORS];
 };
 
-static struct sim_consumer *consumer_of(struct client *client)
+static struct sim_consumer *consumer_of(struct sim_client *client)
 {
     return container_of(client, struct sim_consumer, client);
 }
@@ -61,7 +61,7 @@ static struct sim_consumer *consumer_of(struct client *client)
 /* ---- places ---- */
 
 /* Choose an existing log. Returns NULL if there is none. */
-static struct ledger_log *some_log(struct cluster *cluster, int slot_end)
+static struct ledger_log *some_log(struct sim_cluster *cluster, int slot_end)
 {
     int slot = (int)random_below(&cluster->random, (uint64_t)slot_end);
     struct ledger_topic *topic = cluster->ledger.newest[slot];
@@ -70,7 +70,7 @@ static struct ledger_log *some_log(struct cluster *cluster, int slot_end)
     return &topic->logs[random_below(&cluster->random, (uint64_t)topic->partitions)];
 }
 
-static void seat(struct cluster *cluster, struct cursor_place *cursor)
+static void seat(struct sim_cluster *cluster, struct cursor_place *cursor)
 {
     cursor->log = some_log(cluster, SLOT_COUNT);
     cursor->last_epoch = -1;
@@ -90,10 +90,10 @@ static bool is_sure(const struct entry *entry, uint64_t sent)
     return entry && !entry->unsure && entry->known < sent;
 }
 
-static void part_diverges(struct client *client, const struct fetch_call *call,
+static void part_diverges(struct sim_client *client, const struct fetch_call *call,
     struct fetch_part *part, const struct fetch_response_epoch_end_offset *told)
 {
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     const struct entry *entry = ledger_entry(part->at.log, part->at.offset - 1);
     if (!part->with_last_epoch ||
         (is_sure(entry, call->call.sent) && entry->epoch == part->at.last_epoch))
@@ -104,10 +104,10 @@ static void part_diverges(struct client *client, const struct fetch_call *call,
     part->cursor->last_epoch = -1;
 }
 
-static void part_refused(
-    struct client *client, const struct fetch_call *call, struct fetch_part *part, int16_t error)
+static void part_refused(struct sim_client *client, const struct fetch_call *call,
+    struct fetch_part *part, int16_t error)
 {
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     struct ledger_log *log = part->at.log;
     bool wrong = false;
     switch (error) {
@@ -137,10 +137,10 @@ static void part_refused(
 }
 
 /* Check the batches of a partition. Returns their size in bytes. */
-static size_t part_shown(
-    struct client *client, struct fetch_part *part, const struct fetch_response_partition_data *row)
+static size_t part_shown(struct sim_client *client, struct fetch_part *part,
+    const struct fetch_response_partition_data *row)
 {
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     struct ledger_log *log = part->at.log;
     struct bytes run = records_bytes(row->records);
     int64_t next = -1;
@@ -166,10 +166,10 @@ static size_t part_shown(
     return row->records.len;
 }
 
-static size_t part_fetched(struct client *client, const struct fetch_call *call,
+static size_t part_fetched(struct sim_client *client, const struct fetch_call *call,
     struct fetch_part *part, const struct fetch_response_partition_data *row)
 {
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     struct ledger_log *log = part->at.log;
     if (row->partition_index != log->partition)
         cluster_fail(cluster, "%s: Fetch answers for another partition", client->name);
@@ -196,9 +196,9 @@ static size_t part_fetched(struct client *client, const struct fetch_call *call,
 
 /* If the response has no records, check that no records were visible when the request was sent, and
  * that the maximum wait time is over. */
-static void check_wait(struct client *client, const struct fetch_call *call, size_t total)
+static void check_wait(struct sim_client *client, const struct fetch_call *call, size_t total)
 {
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     int64_t waited = cluster->server.sim.now_ns - call->call.sent_ns;
     if (total > 0) {
         cluster->totals->polls_woken += call->nothing_new;
@@ -220,11 +220,11 @@ static void check_wait(struct client *client, const struct fetch_call *call, siz
     cluster->totals->polls_expired += waited >= call->max_wait_ms * CLOCK_NS_PER_MS;
 }
 
-static void fetched(struct client *client, struct call *base, void *body)
+static void fetched(struct sim_client *client, struct sim_call *base, void *body)
 {
     struct fetch_call *call = container_of(base, struct fetch_call, call);
     const struct fetch_response *response = body;
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     size_t total = 0;
     bool moved = false;
     if (!response) {
@@ -251,7 +251,8 @@ static void fetched(struct client *client, struct call *base, void *body)
 
 /* ---- Fetch ---- */
 
-static void part_fill(struct cluster *cluster, struct fetch_part *part, struct cursor_place *cursor)
+static void part_fill(
+    struct sim_cluster *cluster, struct fetch_part *part, struct cursor_place *cursor)
 {
     struct ledger_log *log = cursor->log;
     *part = (struct fetch_part){ .cursor = cursor,
@@ -271,7 +272,7 @@ static void part_fill(struct cluster *cluster, struct fetch_part *part, struct c
 
 static void fetch_send(struct sim_consumer *consumer, struct fetch_call *call, int16_t version)
 {
-    struct cluster *cluster = consumer->client.cluster;
+    struct sim_cluster *cluster = consumer->client.cluster;
     struct fetch_request request;
     codec_defaults(&fetch_request_message, &request);
     request.max_wait_ms = call->max_wait_ms;
@@ -305,7 +306,7 @@ static void fetch_send(struct sim_consumer *consumer, struct fetch_call *call, i
 
 static void fetch_some(struct sim_consumer *consumer)
 {
-    struct cluster *cluster = consumer->client.cluster;
+    struct sim_cluster *cluster = consumer->client.cluster;
     struct fetch_call *call = mem_zalloc(1, sizeof(*call));
     int16_t min = 4;
     call->nothing_new = true;
@@ -335,17 +336,17 @@ static void fetch_some(struct sim_consumer *consumer)
 /* ---- ListOffsets ---- */
 
 struct list_call {
-    struct call call; /* must be the first member */
+    struct sim_call call; /* must be the first member */
     struct ledger_log *log;
     int64_t asked, visible, start;
 };
 
 /* Compare the response to a search by timestamp with all records of the log that were visible when
  * the request was sent. */
-static void check_time(struct client *client, const struct list_call *call,
+static void check_time(struct sim_client *client, const struct list_call *call,
     const struct list_offsets_response_partition_response *row)
 {
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     const struct ledger_log *log = call->log;
     bool max = call->asked == AT_MAX_TIMESTAMP;
     for (size_t i = 0; i < log->count; i++) {
@@ -372,10 +373,10 @@ static void check_time(struct client *client, const struct list_call *call,
             client->name, call->asked, row->timestamp);
 }
 
-static void listed(struct client *client, struct call *base, void *body)
+static void listed(struct sim_client *client, struct sim_call *base, void *body)
 {
     struct list_call *call = container_of(base, struct list_call, call);
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     const struct list_offsets_response *response = body;
     if (!response) {
         mem_free(call);
@@ -402,7 +403,7 @@ static void listed(struct client *client, struct call *base, void *body)
 
 static void list_some(struct sim_consumer *consumer)
 {
-    struct cluster *cluster = consumer->client.cluster;
+    struct sim_cluster *cluster = consumer->client.cluster;
     struct ledger_log *log = some_log(cluster, SLOT_STABLE_COUNT);
     if (!log)
         return;
@@ -433,15 +434,15 @@ static void list_some(struct sim_consumer *consumer)
 /* ---- OffsetForLeaderEpoch ---- */
 
 struct epoch_call {
-    struct call call; /* must be the first member */
+    struct sim_call call; /* must be the first member */
     struct ledger_log *log;
     int32_t asked;
 };
 
-static void epoch_told(struct client *client, struct call *base, void *body)
+static void epoch_told(struct sim_client *client, struct sim_call *base, void *body)
 {
     struct epoch_call *call = container_of(base, struct epoch_call, call);
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     const struct offset_for_leader_epoch_response *response = body;
     if (!response) {
         mem_free(call);
@@ -480,7 +481,7 @@ static void epoch_told(struct client *client, struct call *base, void *body)
 
 static void ask_epoch(struct sim_consumer *consumer)
 {
-    struct cluster *cluster = consumer->client.cluster;
+    struct sim_cluster *cluster = consumer->client.cluster;
     struct ledger_log *log = some_log(cluster, SLOT_STABLE_COUNT);
     if (!log)
         return;
@@ -507,10 +508,10 @@ static void ask_epoch(struct sim_consumer *consumer)
 
 /* ---- steps ---- */
 
-static void step(struct client *client)
+static void step(struct sim_client *client)
 {
     struct sim_consumer *consumer = consumer_of(client);
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     client_again(client, 60);
     if (cluster->calm || client->call_count >= CALLS_MAX || !client_connect(client))
         return;
@@ -524,18 +525,18 @@ static void step(struct client *client)
         fetch_some(consumer);
 }
 
-static void lost(struct client *client)
+static void lost(struct sim_client *client)
 {
     (void)client;
 }
 
-static void destroy(struct client *client)
+static void destroy(struct sim_client *client)
 {
     client_done(client);
     mem_free(consumer_of(client));
 }
 
-struct client *sim_consumer_create(struct cluster *cluster, int index)
+struct sim_client *sim_consumer_create(struct sim_cluster *cluster, int index)
 {
     struct sim_consumer *consumer = mem_zalloc(1, sizeof(*consumer));
     client_init(&consumer->client, cluster, "consumer", index);

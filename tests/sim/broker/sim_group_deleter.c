@@ -27,7 +27,7 @@ enum {
 };
 
 struct group_deleter {
-    struct client client; /* must be the first member */
+    struct sim_client client; /* must be the first member */
     bool busy;
     int closed;       /* the closed group; -1: none */
     bool waits;       /* wait until the closed group expires, instead of deleting it */
@@ -35,22 +35,22 @@ struct group_deleter {
 };
 
 struct janitor_call {
-    struct call call; /* must be the first member */
+    struct sim_call call; /* must be the first member */
     int group;
     bool whole;
     /* the number of the deletion for each partition; 0: the partition is not part of this call */
     int64_t numbers[GROUP_MODEL_KEYS];
 };
 
-static struct group_deleter *janitor_of(struct client *client)
+static struct group_deleter *janitor_of(struct sim_client *client)
 {
     return container_of(client, struct group_deleter, client);
 }
 
 static struct janitor_call *call_make(struct group_deleter *deleter, int group, uint32_t keys,
-    void (*answered)(struct client *client, struct call *call, void *response))
+    void (*answered)(struct sim_client *client, struct sim_call *call, void *response))
 {
-    struct cluster *cluster = deleter->client.cluster;
+    struct sim_cluster *cluster = deleter->client.cluster;
     struct janitor_call *call = mem_zalloc(1, sizeof(*call));
     call->call.answered = answered;
     call->group = group;
@@ -61,7 +61,7 @@ static struct janitor_call *call_make(struct group_deleter *deleter, int group, 
     return call;
 }
 
-static void sent(struct cluster *cluster, const struct janitor_call *call)
+static void sent(struct sim_cluster *cluster, const struct janitor_call *call)
 {
     for (int key = 0; key < GROUP_MODEL_KEYS; key++)
         if (call->numbers[key])
@@ -69,7 +69,7 @@ static void sent(struct cluster *cluster, const struct janitor_call *call)
 }
 
 static void resolve(
-    struct cluster *cluster, struct janitor_call *call, int key, enum commit_outcome outcome)
+    struct sim_cluster *cluster, struct janitor_call *call, int key, enum commit_outcome outcome)
 {
     if (call->numbers[key])
         group_model_committed(cluster, call->group, key, call->numbers[key], outcome);
@@ -77,7 +77,7 @@ static void resolve(
 }
 
 static void resolve_all(
-    struct cluster *cluster, struct janitor_call *call, enum commit_outcome outcome)
+    struct sim_cluster *cluster, struct janitor_call *call, enum commit_outcome outcome)
 {
     for (int key = 0; key < GROUP_MODEL_KEYS; key++)
         resolve(cluster, call, key, outcome);
@@ -85,10 +85,10 @@ static void resolve_all(
 
 /* ---- DeleteGroups ---- */
 
-static void group_deleted(struct client *client, struct call *base, void *body)
+static void group_deleted(struct sim_client *client, struct sim_call *base, void *body)
 {
     struct janitor_call *call = container_of(base, struct janitor_call, call);
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     const struct delete_groups_response *response = body;
     enum commit_outcome outcome = COMMIT_UNKNOWN;
     janitor_of(client)->busy = false;
@@ -117,7 +117,7 @@ static void group_deleted(struct client *client, struct call *base, void *body)
 
 static void delete_group(struct group_deleter *deleter, int group)
 {
-    struct cluster *cluster = deleter->client.cluster;
+    struct sim_cluster *cluster = deleter->client.cluster;
     struct delete_groups_request request;
     struct bytes *name = scratch_alloc(cluster, sizeof(*name));
     codec_defaults(&delete_groups_request_message, &request);
@@ -133,7 +133,8 @@ static void delete_group(struct group_deleter *deleter, int group)
 
 /* ---- OffsetDelete ---- */
 
-static void offset_row(struct cluster *cluster, struct janitor_call *call, int key, int16_t error)
+static void offset_row(
+    struct sim_cluster *cluster, struct janitor_call *call, int key, int16_t error)
 {
     if (key < 0 || call->numbers[key] == 0)
         cluster_fail(cluster, "deleter: OffsetDelete answers for another partition");
@@ -148,10 +149,10 @@ static void offset_row(struct cluster *cluster, struct janitor_call *call, int k
     resolve(cluster, call, key, error ? COMMIT_REFUSED : COMMIT_DONE);
 }
 
-static void offsets_deleted(struct client *client, struct call *base, void *body)
+static void offsets_deleted(struct sim_client *client, struct sim_call *base, void *body)
 {
     struct janitor_call *call = container_of(base, struct janitor_call, call);
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     const struct offset_delete_response *response = body;
     janitor_of(client)->busy = false;
     int16_t error = response ? response->error_code : KAFKA_ERROR_NONE;
@@ -179,7 +180,7 @@ static void offsets_deleted(struct client *client, struct call *base, void *body
 
 static void delete_offsets(struct group_deleter *deleter, int group)
 {
-    struct cluster *cluster = deleter->client.cluster;
+    struct sim_cluster *cluster = deleter->client.cluster;
     struct offset_delete_request request;
     uint32_t keys = group_model_keys(cluster, ~0u);
     codec_defaults(&offset_delete_request_message, &request);
@@ -208,7 +209,7 @@ static void delete_offsets(struct group_deleter *deleter, int group)
 
 static void close_group(struct group_deleter *deleter, int group)
 {
-    struct cluster *cluster = deleter->client.cluster;
+    struct sim_cluster *cluster = deleter->client.cluster;
     cluster_log(cluster, "deleter: %s is closed", group_model_group_name(group));
     deleter->closed = group;
     deleter->waits = group == GROUP_MODEL_SIMPLE || cluster_chance(cluster, 1, 2);
@@ -221,7 +222,7 @@ static void close_group(struct group_deleter *deleter, int group)
 
 static void wait_for_time(struct group_deleter *deleter)
 {
-    struct cluster *cluster = deleter->client.cluster;
+    struct sim_cluster *cluster = deleter->client.cluster;
     if (!group_model_is_occupied(cluster, deleter->closed) && cluster_chance(cluster, 1, 6))
         group_model_suspend(cluster, cluster_pick(cluster, JUMP_MS_MIN, JUMP_MS_MAX));
     offsets_fetch(&deleter->client, deleter->closed);
@@ -229,7 +230,7 @@ static void wait_for_time(struct group_deleter *deleter)
 
 static void act(struct group_deleter *deleter)
 {
-    struct cluster *cluster = deleter->client.cluster;
+    struct sim_cluster *cluster = deleter->client.cluster;
     int group = (int)random_below(&cluster->random, GROUP_MODEL_GROUPS);
     if (deleter->closed >= 0 && !group_model_is_closed(cluster, deleter->closed))
         deleter->closed = -1;
@@ -250,7 +251,7 @@ static void act(struct group_deleter *deleter)
 
 /* ---- in the end ---- */
 
-static void listed(struct client *client, struct call *call, void *body)
+static void listed(struct sim_client *client, struct sim_call *call, void *body)
 {
     struct group_deleter *deleter = janitor_of(client);
     const struct list_groups_response *response = body;
@@ -269,7 +270,7 @@ static void listed(struct client *client, struct call *call, void *body)
 static void look(struct group_deleter *deleter)
 {
     struct list_groups_request request;
-    struct call *call = mem_zalloc(1, sizeof(*call));
+    struct sim_call *call = mem_zalloc(1, sizeof(*call));
     for (int group = 0; group < GROUP_MODEL_GROUPS; group++)
         offsets_fetch(&deleter->client, group);
     call->answered = listed;
@@ -278,21 +279,21 @@ static void look(struct group_deleter *deleter)
         client_version(&deleter->client, API_LIST_GROUPS, 0), &request, false);
 }
 
-void sim_group_deleter_look(struct client *client, bool gone)
+void sim_group_deleter_look(struct sim_client *client, bool gone)
 {
     janitor_of(client)->looks = true;
     janitor_of(client)->gone = gone;
 }
 
-bool sim_group_deleter_has_looked(const struct client *client)
+bool sim_group_deleter_has_looked(const struct sim_client *client)
 {
     return !container_of_const(client, struct group_deleter, client)->looks;
 }
 
-static void step(struct client *client)
+static void step(struct sim_client *client)
 {
     struct group_deleter *deleter = janitor_of(client);
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     client_again(client, PACE_MS);
     if (deleter->looks && !client->call_count && client_connect(client))
         look(deleter);
@@ -304,18 +305,18 @@ static void step(struct client *client)
         act(deleter);
 }
 
-static void lost(struct client *client)
+static void lost(struct sim_client *client)
 {
     janitor_of(client)->busy = false;
 }
 
-static void destroy(struct client *client)
+static void destroy(struct sim_client *client)
 {
     client_done(client);
     mem_free(janitor_of(client));
 }
 
-struct client *sim_group_deleter_create(struct cluster *cluster)
+struct sim_client *sim_group_deleter_create(struct sim_cluster *cluster)
 {
     struct group_deleter *deleter = mem_zalloc(1, sizeof(*deleter));
     client_init(&deleter->client, cluster, "deleter", 0);

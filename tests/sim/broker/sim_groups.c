@@ -55,19 +55,19 @@ struct simulation {
 /* ---- the topics ---- */
 
 struct topics {
-    struct client client; /* must be the first member */
+    struct sim_client client; /* must be the first member */
     bool busy;
     int32_t asked[GROUP_MODEL_TOPICS]; /* the requested partition count */
 };
 
-static struct topics *topics_of(struct client *client)
+static struct topics *topics_of(struct sim_client *client)
 {
     return container_of(client, struct topics, client);
 }
 
-static void topics_told(struct client *client, struct call *call, void *body)
+static void topics_told(struct sim_client *client, struct sim_call *call, void *body)
 {
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     const struct metadata_response *response = body;
     topics_of(client)->busy = false;
     for (int32_t i = 0; response && i < response->topics_count; i++) {
@@ -83,10 +83,10 @@ static void topics_told(struct client *client, struct call *call, void *body)
     mem_free(call);
 }
 
-static struct call *ask(struct topics *topics,
-    void (*answered)(struct client *client, struct call *call, void *response))
+static struct sim_call *ask(struct topics *topics,
+    void (*answered)(struct sim_client *client, struct sim_call *call, void *response))
 {
-    struct call *call = mem_zalloc(1, sizeof(*call));
+    struct sim_call *call = mem_zalloc(1, sizeof(*call));
     call->answered = answered;
     topics->busy = true;
     return call;
@@ -94,7 +94,7 @@ static struct call *ask(struct topics *topics,
 
 static void topics_make(struct topics *topics)
 {
-    struct cluster *cluster = topics->client.cluster;
+    struct sim_cluster *cluster = topics->client.cluster;
     struct metadata_request request;
     codec_defaults(&metadata_request_message, &request);
     request.topics = scratch_array(cluster, &metadata_request_topic_table, GROUP_MODEL_TOPICS);
@@ -108,10 +108,10 @@ static void topics_make(struct topics *topics)
 
 /* Handle the response to CreatePartitions. Without a response the request is sent again. After a
  * response the topic has the requested number of partitions. */
-static void grown(struct client *client, struct call *call, void *body)
+static void grown(struct sim_client *client, struct sim_call *call, void *body)
 {
     struct topics *topics = topics_of(client);
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     const struct create_partitions_response *response = body;
     topics->busy = false;
     for (int t = 0; response && t < GROUP_MODEL_TOPICS; t++) {
@@ -128,7 +128,7 @@ static void grown(struct client *client, struct call *call, void *body)
 
 static void topic_grow(struct topics *topics, int t)
 {
-    struct cluster *cluster = topics->client.cluster;
+    struct sim_cluster *cluster = topics->client.cluster;
     struct create_partitions_request request;
     codec_defaults(&create_partitions_request_message, &request);
     topics->asked[t] = cluster->group_model.topics[t].partitions + 1;
@@ -142,10 +142,10 @@ static void topic_grow(struct topics *topics, int t)
         client_version(&topics->client, API_CREATE_PARTITIONS, 0), &request, false);
 }
 
-static void topics_step(struct client *client)
+static void topics_step(struct sim_client *client)
 {
     struct topics *topics = topics_of(client);
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     int t = (int)random_below(&cluster->random, GROUP_MODEL_TOPICS);
     client_again(client, group_model_ready(cluster) ? 1000 : 20);
     for (int i = 0; i < GROUP_MODEL_TOPICS; i++) {
@@ -166,18 +166,18 @@ static void topics_step(struct client *client)
         topics_make(topics);
 }
 
-static void topics_lost(struct client *client)
+static void topics_lost(struct sim_client *client)
 {
     topics_of(client)->busy = false;
 }
 
-static void topics_destroy(struct client *client)
+static void topics_destroy(struct sim_client *client)
 {
     client_done(client);
     mem_free(topics_of(client));
 }
 
-static struct client *topics_create(struct cluster *cluster)
+static struct sim_client *topics_create(struct sim_cluster *cluster)
 {
     static const char *const names[GROUP_MODEL_TOPICS] = { "ga", "gb", "gc" };
     struct topics *topics = mem_zalloc(1, sizeof(*topics));
@@ -190,7 +190,7 @@ static struct client *topics_create(struct cluster *cluster)
     return &topics->client;
 }
 
-static bool topics_are_settled(const struct client *client)
+static bool topics_are_settled(const struct sim_client *client)
 {
     const struct topics *topics = container_of_const(client, struct topics, client);
     for (int t = 0; t < GROUP_MODEL_TOPICS; t++) {
@@ -211,7 +211,7 @@ enum {
     MIXED = 5,
 };
 
-static void members_create(struct cluster *cluster)
+static void members_create(struct sim_cluster *cluster)
 {
     static const struct member_style styles[] = {
         { EAGER, .seat = 0, .fixed = true, .doubled = true, .transactional = true },
@@ -254,12 +254,12 @@ static void members_create(struct cluster *cluster)
 
 /* ---- the busy part ---- */
 
-static bool has_wrong_clocks(const struct cluster *cluster)
+static bool has_wrong_clocks(const struct sim_cluster *cluster)
 {
     return cluster->seed % 8 == 0;
 }
 
-static void trouble(struct cluster *cluster, uint64_t rebalances)
+static void trouble(struct sim_cluster *cluster, uint64_t rebalances)
 {
     /* A client has just learned a new generation, which must therefore be durable: crash now to
      * test this. */
@@ -291,7 +291,7 @@ static void trouble(struct cluster *cluster, uint64_t rebalances)
 
 /* ---- coming to rest ---- */
 
-static const char *unsettled(struct cluster *cluster, const struct client *topics)
+static const char *unsettled(struct sim_cluster *cluster, const struct sim_client *topics)
 {
     uint32_t keys = 0, wanted = 0;
     const char *why = sim_kip848_members_unsettled(cluster, FOLLOWERS, &keys, &wanted);
@@ -304,7 +304,7 @@ static const char *unsettled(struct cluster *cluster, const struct client *topic
     return why ? why : sim_members_unsettled(cluster);
 }
 
-static size_t generations(const struct cluster *cluster)
+static size_t generations(const struct sim_cluster *cluster)
 {
     size_t count = 0;
     for (int g = 0; g < GROUP_MODEL_GROUPS; g++)
@@ -315,7 +315,7 @@ static size_t generations(const struct cluster *cluster)
 
 /* Wait until the groups stay stable. Members whose client has got a new member id must time out
  * first. */
-static void settle(struct cluster *cluster, const struct client *topics)
+static void settle(struct sim_cluster *cluster, const struct sim_client *topics)
 {
     const char *why = "groups rebalance on and on";
     size_t before = 0;
@@ -335,7 +335,7 @@ static void settle(struct cluster *cluster, const struct client *topics)
 
 /* Run for longer than a session timeout, while members send heartbeats and commit and fetch
  * offsets. Nothing must change. */
-static void stay(struct cluster *cluster, const struct client *topics, const char *when)
+static void stay(struct sim_cluster *cluster, const struct sim_client *topics, const char *when)
 {
     size_t before = generations(cluster);
     cluster_run(cluster, STAY_MS);
@@ -346,7 +346,7 @@ static void stay(struct cluster *cluster, const struct client *topics, const cha
         cluster_fail(cluster, "%s, and a group rebalances", when);
 }
 
-static void look(struct cluster *cluster, struct client *deleter, bool gone)
+static void look(struct sim_cluster *cluster, struct sim_client *deleter, bool gone)
 {
     sim_group_deleter_look(deleter, gone);
     for (int64_t ms = 0; !sim_group_deleter_has_looked(deleter); ms += SETTLE_STEP_MS) {
@@ -359,7 +359,7 @@ static void look(struct cluster *cluster, struct client *deleter, bool gone)
 /* End all clients and let the offsets expire. At first only offsets can expire that were committed
  * longer than the retention time ago, or whose OffsetCommit request has set a retention time. Later
  * all others must expire, too. */
-static void vanish(struct cluster *cluster, struct client *deleter)
+static void vanish(struct sim_cluster *cluster, struct sim_client *deleter)
 {
     if (cluster_chance(cluster, 1, 2))
         group_model_suspend(cluster, RETENTION_MS);
@@ -378,7 +378,8 @@ static void vanish(struct cluster *cluster, struct client *deleter)
     look(cluster, deleter, true);
 }
 
-static void finish(struct cluster *cluster, const struct client *topics, struct client *deleter)
+static void finish(
+    struct sim_cluster *cluster, const struct sim_client *topics, struct sim_client *deleter)
 {
     cluster_log(cluster, "cluster: faults have ended");
     cluster_end_faults(cluster);
@@ -408,13 +409,13 @@ static const char *const options[] = { "offsets.retention.minutes=1",
 static uint64_t run(void *context, uint64_t seed, uint64_t steps, bool verbose)
 {
     struct simulation *simulation = context;
-    struct cluster *cluster = mem_zalloc(1, sizeof(*cluster));
+    struct sim_cluster *cluster = mem_zalloc(1, sizeof(*cluster));
     uint64_t before = events_of(&simulation->totals);
     cluster_init(cluster, seed, verbose, &simulation->totals, options);
     cluster->group_model.retention_ms = RETENTION_MS;
-    struct client *topics = topics_create(cluster);
+    struct sim_client *topics = topics_create(cluster);
     members_create(cluster);
-    struct client *deleter = sim_group_deleter_create(cluster);
+    struct sim_client *deleter = sim_group_deleter_create(cluster);
     for (uint64_t i = 0; i < steps; i++) {
         uint64_t rebalances = cluster->totals->rebalances;
         cluster_step(cluster);

@@ -28,7 +28,7 @@ enum { REBALANCE_MS = 4000, HEARTBEAT_MS = 700, CALM_MS = 600, CALLS_MAX = 3, VE
 enum { EPOCH_JOIN = 0, EPOCH_LEAVE = -1, EPOCH_LEAVE_STATIC = -2 };
 
 struct kip848_member {
-    struct client client; /* must be the first member */
+    struct sim_client client; /* must be the first member */
     struct member_style style;
     bool in, busy, leaves;
     bool full;  /* the next heartbeat contains all fields, because a response may have been lost */
@@ -61,7 +61,7 @@ struct kip848_member {
 };
 
 struct follower_call {
-    struct call call; /* must be the first member */
+    struct sim_call call; /* must be the first member */
     struct group_model_claim claim;
     uint32_t keys;    /* a bit for each partition that the member owned when it sent the request */
     uint32_t topics;  /* subscription in the request; 0: none */
@@ -70,7 +70,7 @@ struct follower_call {
     bool leaves;
 };
 
-static struct kip848_member *kip848_member_of(struct client *client)
+static struct kip848_member *kip848_member_of(struct sim_client *client)
 {
     return container_of(client, struct kip848_member, client);
 }
@@ -97,15 +97,15 @@ static void out(struct kip848_member *f)
 /* Leave the group. Members with style.guest return after a while. */
 static void go(struct kip848_member *f)
 {
-    struct cluster *cluster = f->client.cluster;
+    struct sim_cluster *cluster = f->client.cluster;
     out(f);
     if (f->style.guest && !cluster->calm)
         event_set(cluster, &f->client.act, cluster_pick(cluster, 500, 6000) * CLOCK_NS_PER_MS);
 }
 
-static void refused(struct kip848_member *f, const struct call *call, int16_t error)
+static void refused(struct kip848_member *f, const struct sim_call *call, int16_t error)
 {
-    struct cluster *cluster = f->client.cluster;
+    struct sim_cluster *cluster = f->client.cluster;
     cluster_log(cluster, "    %s: %s", f->client.name, error_name(error));
     switch (error) {
     case KAFKA_ERROR_GROUP_ID_NOT_FOUND: /* the group was deleted, or is now a classic group */
@@ -133,7 +133,7 @@ static void refused(struct kip848_member *f, const struct call *call, int16_t er
 
 /* ---- heartbeats ---- */
 
-static uint32_t keys_of(const struct cluster *cluster,
+static uint32_t keys_of(const struct sim_cluster *cluster,
     const struct consumer_group_heartbeat_response_topic_partitions *rows, int32_t count)
 {
     uint32_t keys = 0;
@@ -161,7 +161,7 @@ static void give_up(struct kip848_member *f)
  * just joined. */
 static void take_assignment(struct kip848_member *f, uint32_t target, int32_t known, bool late)
 {
-    struct cluster *cluster = f->client.cluster;
+    struct sim_cluster *cluster = f->client.cluster;
     for (int key = 0; key < GROUP_MODEL_KEYS; key++) {
         if (target & 1u << key && !(f->asked & 1u << key / GROUP_MODEL_PARTITIONS))
             cluster_fail(
@@ -187,7 +187,7 @@ static void take_assignment(struct kip848_member *f, uint32_t target, int32_t kn
 static void accepted(struct kip848_member *f, const struct follower_call *call,
     const struct consumer_group_heartbeat_response *response)
 {
-    struct cluster *cluster = f->client.cluster;
+    struct sim_cluster *cluster = f->client.cluster;
     if (call->leaves) {
         cluster->totals->left++;
         go(f);
@@ -227,7 +227,7 @@ static void accepted(struct kip848_member *f, const struct follower_call *call,
         f->reads_ms = sim_true_ms(&cluster->server.sim);
 }
 
-static void beaten(struct client *client, struct call *base, void *body)
+static void beaten(struct sim_client *client, struct sim_call *base, void *body)
 {
     struct kip848_member *f = kip848_member_of(client);
     struct follower_call *call = container_of(base, struct follower_call, call);
@@ -245,7 +245,7 @@ static void beaten(struct client *client, struct call *base, void *body)
     mem_free(call);
 }
 
-static void heard_twice(struct client *client, struct call *base, void *body)
+static void heard_twice(struct sim_client *client, struct sim_call *base, void *body)
 {
     /* The member ignores the response to a repeated heartbeat, but this response may have contained
      * an assignment. So send all fields in the next heartbeat. */
@@ -254,7 +254,7 @@ static void heard_twice(struct client *client, struct call *base, void *body)
 }
 
 static void say_keys(
-    struct cluster *cluster, uint32_t keys, struct consumer_group_heartbeat_request *request)
+    struct sim_cluster *cluster, uint32_t keys, struct consumer_group_heartbeat_request *request)
 {
     request->topic_partitions = scratch_array(
         cluster, &consumer_group_heartbeat_request_topic_partitions_table, GROUP_MODEL_TOPICS);
@@ -274,7 +274,7 @@ static void say_keys(
 
 static void say_topics(struct kip848_member *f, struct consumer_group_heartbeat_request *request)
 {
-    struct cluster *cluster = f->client.cluster;
+    struct sim_cluster *cluster = f->client.cluster;
     request->subscribed_topic_names =
         scratch_alloc(cluster, GROUP_MODEL_TOPICS * sizeof(*request->subscribed_topic_names));
     request->subscribed_topic_names_count = 0;
@@ -293,7 +293,7 @@ static void name_itself(struct kip848_member *f)
 
 static void beat(struct kip848_member *f)
 {
-    struct cluster *cluster = f->client.cluster;
+    struct sim_cluster *cluster = f->client.cluster;
     struct consumer_group_heartbeat_request request;
     codec_defaults(&consumer_group_heartbeat_request_message, &request);
     bool joins = !f->in, full = joins || f->full;
@@ -344,7 +344,7 @@ static void beat(struct kip848_member *f)
 
 /* ---- offsets ---- */
 
-static void commit_refused(struct client *client, const struct call *call,
+static void commit_refused(struct sim_client *client, const struct sim_call *call,
     const struct group_model_claim *claim, int16_t error)
 {
     struct kip848_member *f = kip848_member_of(client);
@@ -355,7 +355,7 @@ static void commit_refused(struct client *client, const struct call *call,
 /* Commit offsets with an old epoch of the same member. */
 static bool commit_late(struct kip848_member *f)
 {
-    struct cluster *cluster = f->client.cluster;
+    struct sim_cluster *cluster = f->client.cluster;
     struct committer committer = { .claim = f->past,
         .instance = f->instance,
         .keys = f->past_keys,
@@ -377,7 +377,7 @@ static bool commit_late(struct kip848_member *f)
 
 static void commit(struct kip848_member *f)
 {
-    struct cluster *cluster = f->client.cluster;
+    struct sim_cluster *cluster = f->client.cluster;
     if (cluster_chance(cluster, 1, 3) && commit_late(f))
         return;
     struct committer committer = { .claim = claim_of(f),
@@ -396,7 +396,7 @@ static void commit(struct kip848_member *f)
 
 static void die(struct kip848_member *f)
 {
-    struct cluster *cluster = f->client.cluster;
+    struct sim_cluster *cluster = f->client.cluster;
     cluster_log(cluster, "%s: dies", f->client.name);
     client_reset(&f->client);
     if (cluster_chance(cluster, 1, 2))
@@ -407,7 +407,7 @@ static void die(struct kip848_member *f)
 
 static bool is_dead(struct kip848_member *f)
 {
-    struct cluster *cluster = f->client.cluster;
+    struct sim_cluster *cluster = f->client.cluster;
     if (!cluster->calm || f->decided || spender_is_busy(&f->spender))
         return f->dead;
     f->decided = true;
@@ -425,7 +425,7 @@ static bool is_dead(struct kip848_member *f)
 /* Do something unusual. Returns true if this step must not send anything else. */
 static bool misbehave(struct kip848_member *f)
 {
-    struct cluster *cluster = f->client.cluster;
+    struct sim_cluster *cluster = f->client.cluster;
     if (cluster->calm || !f->style.unsteady || spender_is_busy(&f->spender))
         return false;
     if (cluster_chance(cluster, 1, 250)) {
@@ -441,7 +441,7 @@ static bool misbehave(struct kip848_member *f)
 
 static void act(struct kip848_member *f)
 {
-    struct cluster *cluster = f->client.cluster;
+    struct sim_cluster *cluster = f->client.cluster;
     bool closed = group_model_is_closed(cluster, f->style.group);
     if (f->give_up_ns && f->give_up_ns <= cluster->server.sim.now_ns)
         give_up(f);
@@ -468,10 +468,10 @@ static void act(struct kip848_member *f)
     }
 }
 
-static void step(struct client *client)
+static void step(struct sim_client *client)
 {
     struct kip848_member *f = kip848_member_of(client);
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     client_again(client, cluster->calm ? CALM_MS : f->style.pace_ms);
     client->may_be_closed =
         /* the member may send nothing for a long time, so the broker may close the idle
@@ -486,23 +486,23 @@ static void step(struct client *client)
     act(f);
 }
 
-static void lost(struct client *client)
+static void lost(struct sim_client *client)
 {
     kip848_member_of(client)->busy = false;
     kip848_member_of(client)->full = true;
 }
 
-static void destroy(struct client *client)
+static void destroy(struct sim_client *client)
 {
     client_done(client);
     mem_free(kip848_member_of(client));
 }
 
-int64_t sim_kip848_members_read_since(const struct cluster *cluster, int group, int key)
+int64_t sim_kip848_members_read_since(const struct sim_cluster *cluster, int group, int key)
 {
     int64_t since_ms = INT64_MAX;
     list_foreach (node, &cluster->clients) {
-        struct client *client = list_entry(node, struct client, link);
+        struct sim_client *client = list_entry(node, struct sim_client, link);
         const struct kip848_member *f = kip848_member_of(client);
         if (client->destroy == destroy && f->style.group == group && f->in && !f->leaves &&
             f->topics & 1u << key / GROUP_MODEL_PARTITIONS && f->reads_ms < since_ms &&
@@ -514,10 +514,10 @@ int64_t sim_kip848_members_read_since(const struct cluster *cluster, int group, 
 }
 
 const char *sim_kip848_members_unsettled(
-    struct cluster *cluster, int group, uint32_t *keys, uint32_t *topics)
+    struct sim_cluster *cluster, int group, uint32_t *keys, uint32_t *topics)
 {
     list_foreach (node, &cluster->clients) {
-        struct client *client = list_entry(node, struct client, link);
+        struct sim_client *client = list_entry(node, struct sim_client, link);
         if (client->destroy != destroy || kip848_member_of(client)->style.group != group)
             continue;
         const struct kip848_member *f = kip848_member_of(client);
@@ -542,8 +542,8 @@ const char *sim_kip848_members_unsettled(
     return NULL;
 }
 
-struct client *sim_kip848_member_create(
-    struct cluster *cluster, int index, const struct member_style *style)
+struct sim_client *sim_kip848_member_create(
+    struct sim_cluster *cluster, int index, const struct member_style *style)
 {
     struct kip848_member *f = mem_zalloc(1, sizeof(*f));
     client_init(&f->client, cluster, "assigned", index);

@@ -44,7 +44,7 @@ enum {
 enum stage { OUT, JOINING, JOINED, SYNCING, IN };
 
 struct sim_member {
-    struct client client; /* must be the first member */
+    struct sim_client client; /* must be the first member */
     struct member_style style;
     enum stage stage;
     char instance[32]; /* instance id; "": dynamic member */
@@ -80,12 +80,12 @@ struct sim_member {
 };
 
 struct member_call {
-    struct call call; /* must be the first member */
+    struct sim_call call; /* must be the first member */
     struct group_model_claim claim;
     uint32_t keys; /* a bit for each partition that the member owned when it sent the request */
 };
 
-static struct sim_member *member_of(struct client *client)
+static struct sim_member *member_of(struct sim_client *client)
 {
     return container_of(client, struct sim_member, client);
 }
@@ -112,7 +112,7 @@ static struct group_model_claim claim_of(const struct sim_member *member)
 }
 
 static struct member_call *call_make(const struct sim_member *member,
-    void (*answered)(struct client *client, struct call *call, void *response))
+    void (*answered)(struct sim_client *client, struct sim_call *call, void *response))
 {
     struct member_call *call = mem_zalloc(1, sizeof(*call));
     call->call.answered = answered;
@@ -121,7 +121,7 @@ static struct member_call *call_make(const struct sim_member *member,
     return call;
 }
 
-static struct member_call *call_of(struct call *base)
+static struct member_call *call_of(struct sim_call *base)
 {
     struct member_call *call = container_of(base, struct member_call, call);
     call->claim.sent = base->sent;
@@ -161,7 +161,7 @@ static bool is_surely_in(const struct sim_member *member)
 
 /* Note that a request was accepted: the session lasts at least for a session timeout after the
  * request was sent. */
-static void renew_session(struct sim_member *member, const struct call *call)
+static void renew_session(struct sim_member *member, const struct sim_call *call)
 {
     if (call->sent_ns > member->heard_ns)
         member->heard_ns = call->sent_ns;
@@ -180,9 +180,9 @@ static void lose_all(struct sim_member *member)
 
 /* Handle an error code. Fails the run if the broker had no reason for it. */
 static void refused(
-    struct sim_member *member, const struct call *call, const char *id, int16_t error)
+    struct sim_member *member, const struct sim_call *call, const char *id, int16_t error)
 {
-    struct cluster *cluster = member->client.cluster;
+    struct sim_cluster *cluster = member->client.cluster;
     cluster_log(cluster, "    %s: %s", member->client.name, error_name(error));
     switch (error) {
     case KAFKA_ERROR_GROUP_ID_NOT_FOUND: /* a commit after the group was deleted */
@@ -241,7 +241,7 @@ static void refused(
 }
 
 /* Handle the response to a repeated request. The result does not matter. */
-static void heard_twice(struct client *client, struct call *base, void *body)
+static void heard_twice(struct sim_client *client, struct sim_call *base, void *body)
 {
     (void)client;
     (void)body;
@@ -251,7 +251,7 @@ static void heard_twice(struct client *client, struct call *base, void *body)
 static void send(struct sim_member *member, struct member_call *call, int16_t api, int16_t version,
     const void *request)
 {
-    struct cluster *cluster = member->client.cluster;
+    struct sim_cluster *cluster = member->client.cluster;
     bool twice = member->style.unsteady && !cluster->calm && cluster_chance(cluster, 1, 20);
     struct member_call *again = call_make(member, heard_twice);
     client_send(&member->client, &call->call, api, version, request, false);
@@ -275,7 +275,7 @@ static void copy_id(struct sim_member *member, char *to, struct bytes from)
 
 static void keep_members(struct sim_member *member, const struct join_group_response *response)
 {
-    struct cluster *cluster = member->client.cluster;
+    struct sim_cluster *cluster = member->client.cluster;
     bool myself = false;
     if (response->members_count > MEMBERS_MAX)
         cluster_fail(
@@ -294,12 +294,12 @@ static void keep_members(struct sim_member *member, const struct join_group_resp
     arena_reset(&cluster->scratch);
 }
 
-static void destroy(struct client *client);
+static void destroy(struct sim_client *client);
 
-bool sim_group_has_elder(const struct cluster *cluster, int group, int32_t generation)
+bool sim_group_has_elder(const struct sim_cluster *cluster, int group, int32_t generation)
 {
     list_foreach (node, &cluster->clients) {
-        struct client *client = list_entry(node, struct client, link);
+        struct sim_client *client = list_entry(node, struct sim_client, link);
         const struct sim_member *member = member_of(client);
         if (client->destroy == destroy && member->style.group == group && member->stage == IN &&
             is_surely_in(member) && member->generation > generation)
@@ -308,10 +308,10 @@ bool sim_group_has_elder(const struct cluster *cluster, int group, int32_t gener
     return false;
 }
 
-bool sim_group_wants(const struct cluster *cluster, int group, int key, uint64_t sent)
+bool sim_group_wants(const struct sim_cluster *cluster, int group, int key, uint64_t sent)
 {
     list_foreach (node, &cluster->clients) {
-        struct client *client = list_entry(node, struct client, link);
+        struct sim_client *client = list_entry(node, struct sim_client, link);
         const struct sim_member *member = member_of(client);
         if (client->destroy == destroy && member->style.group == group && member->stage == IN &&
             !member->style.doubled && member->in_moment < sent && is_surely_in(member) &&
@@ -321,11 +321,11 @@ bool sim_group_wants(const struct cluster *cluster, int group, int key, uint64_t
     return false;
 }
 
-int64_t sim_members_read_since(const struct cluster *cluster, int group, int key)
+int64_t sim_members_read_since(const struct sim_cluster *cluster, int group, int key)
 {
     int64_t since_ms = INT64_MAX;
     list_foreach (node, &cluster->clients) {
-        struct client *client = list_entry(node, struct client, link);
+        struct sim_client *client = list_entry(node, struct sim_client, link);
         const struct sim_member *member = member_of(client);
         if (client->destroy == destroy && member->style.group == group && member->stage == IN &&
             !member->style.doubled && member->topics & 1u << key / GROUP_MODEL_PARTITIONS &&
@@ -335,10 +335,11 @@ int64_t sim_members_read_since(const struct cluster *cluster, int group, int key
     return since_ms;
 }
 
-void sim_group_given(struct cluster *cluster, int group, int seat, uint32_t keys, const char *name)
+void sim_group_given(
+    struct sim_cluster *cluster, int group, int seat, uint32_t keys, const char *name)
 {
     list_foreach (node, &cluster->clients) {
-        struct client *client = list_entry(node, struct client, link);
+        struct sim_client *client = list_entry(node, struct sim_client, link);
         const struct sim_member *member = member_of(client);
         if (client->destroy == destroy && member->style.group == group &&
             member->style.seat != seat && member->keys & keys && is_surely_in(member))
@@ -350,7 +351,7 @@ void sim_group_given(struct cluster *cluster, int group, int seat, uint32_t keys
 /* Handle a JoinGroup response of a group with members of both protocols. */
 static void joined_mixed(struct sim_member *member, const char *leader)
 {
-    struct cluster *cluster = member->client.cluster;
+    struct sim_cluster *cluster = member->client.cluster;
     const struct group_model_group *group = &cluster->group_model.groups[member->style.group];
     bool led = leader[0] == '\0';
     /* if the group was deleted or empty, its generations may have started again */
@@ -369,10 +370,10 @@ static void joined_mixed(struct sim_member *member, const char *leader)
     group_model_epoch(cluster, member->style.group, member->generation);
 }
 
-static void keep_join(
-    struct sim_member *member, const struct call *base, const struct join_group_response *response)
+static void keep_join(struct sim_member *member, const struct sim_call *base,
+    const struct join_group_response *response)
 {
-    struct cluster *cluster = member->client.cluster;
+    struct sim_cluster *cluster = member->client.cluster;
     char leader[GROUP_MODEL_ID_SIZE];
     copy_id(member, member->id, response->member_id);
     copy_id(member, leader, response->leader);
@@ -400,7 +401,7 @@ static void keep_join(
     }
 }
 
-static void joined(struct client *client, struct call *base, void *body)
+static void joined(struct sim_client *client, struct sim_call *base, void *body)
 {
     struct sim_member *member = member_of(client);
     struct member_call *call = call_of(base);
@@ -423,7 +424,7 @@ static void joined(struct client *client, struct call *base, void *body)
 
 static void offer_protocols(struct sim_member *member, struct join_group_request *request)
 {
-    struct cluster *cluster = member->client.cluster;
+    struct sim_cluster *cluster = member->client.cluster;
     static const char *const eager[] = { "range", "roundrobin" };
     struct share share = { .topics = member->topics, .generation = member->held_since };
     if (member->style.cooperative)
@@ -470,7 +471,7 @@ static void join(struct sim_member *member)
 static void keep_assignment(
     struct sim_member *member, const struct member_call *call, struct bytes assignment)
 {
-    struct cluster *cluster = member->client.cluster;
+    struct sim_cluster *cluster = member->client.cluster;
     uint32_t nonce = 0, keys = 0;
     if (assignment.len)
         assignment_decode(cluster, assignment, &nonce, &keys);
@@ -506,7 +507,7 @@ static void keep_assignment(
     member->heartbeat_ns = cluster->server.sim.now_ns;
 }
 
-static void synced(struct client *client, struct call *base, void *body)
+static void synced(struct sim_client *client, struct sim_call *base, void *body)
 {
     struct sim_member *member = member_of(client);
     struct member_call *call = call_of(base);
@@ -527,7 +528,7 @@ static void synced(struct client *client, struct call *base, void *body)
 
 static void assign(struct sim_member *member, struct sync_group_request *request)
 {
-    struct cluster *cluster = member->client.cluster;
+    struct sim_cluster *cluster = member->client.cluster;
     uint32_t nonce = 1 + (uint32_t)random_below(&cluster->random, UINT32_MAX);
     member->assigned_of = group_model_keys(cluster, ~0u);
     member->nonce = nonce;
@@ -572,7 +573,7 @@ static void sync(struct sim_member *member)
 
 /* ---- Heartbeat, LeaveGroup ---- */
 
-static void beaten(struct client *client, struct call *base, void *body)
+static void beaten(struct sim_client *client, struct sim_call *base, void *body)
 {
     struct sim_member *member = member_of(client);
     struct member_call *call = call_of(base);
@@ -591,7 +592,7 @@ static void beaten(struct client *client, struct call *base, void *body)
 }
 
 /* Handle the response to a heartbeat of an old generation, which must be refused. */
-static void late_heartbeat_done(struct client *client, struct call *base, void *body)
+static void late_heartbeat_done(struct sim_client *client, struct sim_call *base, void *body)
 {
     struct member_call *call = call_of(base);
     const struct heartbeat_response *response = body;
@@ -605,7 +606,7 @@ static void late_heartbeat_done(struct client *client, struct call *base, void *
 
 static void beat(struct sim_member *member, bool late)
 {
-    struct cluster *cluster = member->client.cluster;
+    struct sim_cluster *cluster = member->client.cluster;
     struct heartbeat_request request;
     codec_defaults(&heartbeat_request_message, &request);
     request.group_id = group_of(member);
@@ -623,7 +624,7 @@ static void beat(struct sim_member *member, bool late)
     send(member, call_make(member, beaten), API_HEARTBEAT, version, &request);
 }
 
-static void gone(struct client *client, struct call *base, void *body)
+static void gone(struct sim_client *client, struct sim_call *base, void *body)
 {
     struct sim_member *member = member_of(client);
     struct member_call *call = call_of(base);
@@ -646,7 +647,7 @@ static void gone(struct client *client, struct call *base, void *body)
 
 static void leave(struct sim_member *member)
 {
-    struct cluster *cluster = member->client.cluster;
+    struct sim_cluster *cluster = member->client.cluster;
     struct leave_group_request request;
     codec_defaults(&leave_group_request_message, &request);
     request.group_id = group_of(member);
@@ -664,7 +665,7 @@ static void leave(struct sim_member *member)
 
 /* ---- offsets ---- */
 
-static void commit_refused(struct client *client, const struct call *call,
+static void commit_refused(struct sim_client *client, const struct sim_call *call,
     const struct group_model_claim *claim, int16_t error)
 {
     struct sim_member *member = member_of(client);
@@ -711,7 +712,7 @@ static void commit(struct sim_member *member)
 /* Simulate the end of the client program. It starts again later, perhaps as a new member. */
 static void die(struct sim_member *member)
 {
-    struct cluster *cluster = member->client.cluster;
+    struct sim_cluster *cluster = member->client.cluster;
     cluster_log(cluster, "%s: dies", member->client.name);
     client_reset(&member->client);
     if (cluster_chance(cluster, 1, 2))
@@ -724,7 +725,7 @@ static void die(struct sim_member *member)
  * the leader and a topic has changed. */
 static bool wants_to_join_again(struct sim_member *member)
 {
-    struct cluster *cluster = member->client.cluster;
+    struct sim_cluster *cluster = member->client.cluster;
     /* Do not change the subscription of a static member: if it joins again, there is no rebalance,
      * and the group may keep the old subscription. */
     if (member->style.unsteady && !member->style.fixed && !cluster->calm &&
@@ -740,7 +741,7 @@ static bool wants_to_join_again(struct sim_member *member)
 
 static void act_inside(struct sim_member *member)
 {
-    struct cluster *cluster = member->client.cluster;
+    struct sim_cluster *cluster = member->client.cluster;
     if (cluster->server.sim.now_ns >= member->heartbeat_ns)
         beat(member, false);
     else if (member->busy_ns > cluster->server.sim.now_ns)
@@ -785,7 +786,7 @@ static void act_out(struct sim_member *member)
 /* Do something unusual. Returns true if this step must not send anything else. */
 static bool misbehave(struct sim_member *member)
 {
-    struct cluster *cluster = member->client.cluster;
+    struct sim_cluster *cluster = member->client.cluster;
     if (cluster->calm || spender_is_busy(&member->spender))
         return false;
     if (cluster_chance(cluster, 1, 250)) {
@@ -801,7 +802,7 @@ static bool misbehave(struct sim_member *member)
 
 static void die_for_good(struct sim_member *member)
 {
-    struct cluster *cluster = member->client.cluster;
+    struct sim_cluster *cluster = member->client.cluster;
     if (!member->style.mortal || member->dead || !cluster_chance(cluster, 1, 3))
         return;
     cluster_log(cluster, "%s: dies for good", member->client.name);
@@ -822,10 +823,10 @@ static bool is_dead(struct sim_member *member)
     return member->dead;
 }
 
-static void step(struct client *client)
+static void step(struct sim_client *client)
 {
     struct sim_member *member = member_of(client);
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     client_again(client, member->style.unsteady && cluster->calm ? CALM_MS : member->style.pace_ms);
     bool closed = group_model_is_closed(cluster, member->style.group);
     client->may_be_closed =
@@ -853,12 +854,12 @@ static void step(struct client *client)
         act_inside(member);
 }
 
-static void lost(struct client *client)
+static void lost(struct sim_client *client)
 {
     member_of(client)->busy = false;
 }
 
-static void destroy(struct client *client)
+static void destroy(struct sim_client *client)
 {
     client_done(client);
     mem_free(member_of(client));
@@ -866,22 +867,22 @@ static void destroy(struct client *client)
 
 /* ---- coming to rest ---- */
 
-void sim_members_thin(struct cluster *cluster)
+void sim_members_thin(struct sim_cluster *cluster)
 {
     list_foreach (node, &cluster->clients) {
-        struct client *client = list_entry(node, struct client, link);
+        struct sim_client *client = list_entry(node, struct sim_client, link);
         if (client->destroy == destroy)
             die_for_good(member_of(client));
     }
 }
 
 static const char *group_unsettled(
-    struct cluster *cluster, int group, uint32_t *ret_keys, uint32_t *ret_topics)
+    struct sim_cluster *cluster, int group, uint32_t *ret_keys, uint32_t *ret_topics)
 {
     uint32_t keys = *ret_keys, topics = *ret_topics;
     int32_t generation = -1;
     list_foreach (node, &cluster->clients) {
-        struct client *client = list_entry(node, struct client, link);
+        struct sim_client *client = list_entry(node, struct sim_client, link);
         if (client->destroy != destroy || member_of(client)->style.group != group)
             continue;
         const struct sim_member *member = member_of(client);
@@ -911,7 +912,8 @@ static const char *group_unsettled(
     return NULL;
 }
 
-static const char *all_are_owned(struct cluster *cluster, int group, uint32_t keys, uint32_t topics)
+static const char *all_are_owned(
+    struct sim_cluster *cluster, int group, uint32_t keys, uint32_t topics)
 {
     if (keys == group_model_keys(cluster, topics))
         return NULL;
@@ -920,17 +922,17 @@ static const char *all_are_owned(struct cluster *cluster, int group, uint32_t ke
     return "a partition has no owner";
 }
 
-static bool is_mixed(const struct cluster *cluster, int group)
+static bool is_mixed(const struct sim_cluster *cluster, int group)
 {
     list_foreach (node, &cluster->clients) {
-        struct client *client = list_entry(node, struct client, link);
+        struct sim_client *client = list_entry(node, struct sim_client, link);
         if (client->destroy == destroy && member_of(client)->style.group == group)
             return member_of(client)->style.mixed;
     }
     return false;
 }
 
-const char *sim_members_unsettled(struct cluster *cluster)
+const char *sim_members_unsettled(struct sim_cluster *cluster)
 {
     for (int g = 0; g < GROUP_MODEL_GROUPS; g++) {
         uint32_t keys = 0, topics = 0;
@@ -943,7 +945,7 @@ const char *sim_members_unsettled(struct cluster *cluster)
     return NULL;
 }
 
-const char *sim_mixed_unsettled(struct cluster *cluster, int group)
+const char *sim_mixed_unsettled(struct sim_cluster *cluster, int group)
 {
     uint32_t keys = 0, topics = 0;
     const char *why = group_unsettled(cluster, group, &keys, &topics);
@@ -952,8 +954,8 @@ const char *sim_mixed_unsettled(struct cluster *cluster, int group)
     return why ? why : all_are_owned(cluster, group, keys, topics);
 }
 
-struct client *sim_member_create(
-    struct cluster *cluster, int index, const struct member_style *style)
+struct sim_client *sim_member_create(
+    struct sim_cluster *cluster, int index, const struct member_style *style)
 {
     struct sim_member *member = mem_zalloc(1, sizeof(*member));
     client_init(&member->client, cluster, "member", index);

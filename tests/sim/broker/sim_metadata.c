@@ -17,17 +17,17 @@ struct floor {
 };
 
 struct metadata_call {
-    struct call call; /* must be the first member */
+    struct sim_call call; /* must be the first member */
     int slot;
     bool create;
     bool seen[SLOT_COUNT];
     struct floor floors[SLOT_COUNT];
 };
 
-static void row_there(struct client *client, struct metadata_call *call, int slot,
+static void row_there(struct sim_client *client, struct metadata_call *call, int slot,
     const struct metadata_response_topic *row)
 {
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     const struct floor *floor = &call->floors[slot];
     struct ledger_topic *before = cluster->ledger.newest[slot];
     struct ledger_topic *topic = call->call.version >= VERSION_WITH_IDS
@@ -52,9 +52,9 @@ static void row_there(struct client *client, struct metadata_call *call, int slo
     }
 }
 
-static void missing(struct client *client, const struct metadata_call *call, int slot)
+static void missing(struct sim_client *client, const struct metadata_call *call, int slot)
 {
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     uint64_t promised = cluster->ledger.promised[slot];
     ledger_miss(cluster, call->floors[slot].topic, call->call.sent);
     if (promised && promised < call->call.sent)
@@ -62,10 +62,10 @@ static void missing(struct client *client, const struct metadata_call *call, int
             cluster, "%s: topic %s was created, and is not there", client->name, slots[slot].name);
 }
 
-static void row_check(
-    struct client *client, struct metadata_call *call, const struct metadata_response_topic *row)
+static void row_check(struct sim_client *client, struct metadata_call *call,
+    const struct metadata_response_topic *row)
 {
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     int slot = ledger_slot(row->name);
     if (row->is_internal && slot == SLOT_COUNT) /* an internal topic, which no client has created */
         return;
@@ -83,10 +83,10 @@ static void row_check(
             error_name(row->error_code));
 }
 
-static void told(struct client *client, struct call *base, void *body)
+static void told(struct sim_client *client, struct sim_call *base, void *body)
 {
     struct metadata_call *call = container_of(base, struct metadata_call, call);
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     const struct metadata_response *response = body;
     if (!response) {
         mem_free(call);
@@ -105,9 +105,9 @@ static void told(struct client *client, struct call *base, void *body)
     mem_free(call);
 }
 
-void sim_metadata_ask(struct client *client, int slot, bool create)
+void sim_metadata_ask(struct sim_client *client, int slot, bool create)
 {
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     struct metadata_call *call = mem_zalloc(1, sizeof(*call));
     struct metadata_request request;
     int16_t version = client_version(client, API_METADATA, create ? VERSION_WITH_CREATE : 1);

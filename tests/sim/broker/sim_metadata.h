@@ -8,6 +8,6 @@ enum { METADATA_ALL = -1 };
 
 /* Request the topic of one slot, or all topics (METADATA_ALL). create: allow the broker to create
  * missing topics. */
-void sim_metadata_ask(struct client *client, int slot, bool create);
+void sim_metadata_ask(struct sim_client *client, int slot, bool create);
 
 #endif

@@ -59,7 +59,7 @@ struct lane {
 };
 
 struct sim_producer {
-    struct client client; /* must be the first member */
+    struct sim_client client; /* must be the first member */
     int16_t acks;
     bool idempotent, asking, renew;
     int64_t id;
@@ -72,7 +72,7 @@ struct sim_producer {
 enum purpose { NORMAL, AGAIN, WITH_GAP };
 
 struct produce_call {
-    struct call call; /* must be the first member */
+    struct sim_call call; /* must be the first member */
     enum purpose purpose;
     int count;
     struct produce_part {
@@ -83,7 +83,7 @@ struct produce_call {
     } parts[LANES_MAX];
 };
 
-static struct sim_producer *producer_of(struct client *client)
+static struct sim_producer *producer_of(struct sim_client *client)
 {
     return container_of(client, struct sim_producer, client);
 }
@@ -126,7 +126,7 @@ static void lane_clear(struct lane *lane)
 
 static struct parcel *parcel_build(struct sim_producer *producer, struct lane *lane, int32_t gap)
 {
-    struct cluster *cluster = producer->client.cluster;
+    struct sim_cluster *cluster = producer->client.cluster;
     struct parcel *parcel = mem_zalloc(1, sizeof(*parcel));
     bool large = lane->slot == SLOT_STAMPED && cluster->server.config.wal_file_bytes > (1 << 20) &&
                  cluster_chance(cluster, 1, 10);
@@ -168,7 +168,7 @@ static struct parcel *lane_next(struct sim_producer *producer, struct lane *lane
 
 /* ---- answers ---- */
 
-static bool passes(struct cluster *cluster, int16_t error)
+static bool passes(struct sim_cluster *cluster, int16_t error)
 {
     const struct sim_counts *counts = &cluster->server.sim.counts;
     bool disk = counts->no_space || counts->write_errors || counts->sync_errors;
@@ -179,7 +179,7 @@ static bool passes(struct cluster *cluster, int16_t error)
 static void part_acked(
     struct sim_producer *producer, struct produce_call *call, int i, int64_t base_offset)
 {
-    struct cluster *cluster = producer->client.cluster;
+    struct sim_cluster *cluster = producer->client.cluster;
     struct produce_part *part = &call->parts[i];
     struct lane *lane = part->lane;
     const struct uuid none = { { 0 } };
@@ -216,7 +216,7 @@ static void part_acked(
 static void part_refused(
     struct sim_producer *producer, struct produce_call *call, int i, int16_t error)
 {
-    struct cluster *cluster = producer->client.cluster;
+    struct sim_cluster *cluster = producer->client.cluster;
     struct produce_part *part = &call->parts[i];
     struct lane *lane = part->lane;
     bool gone =
@@ -262,7 +262,7 @@ static void part_lost(struct sim_producer *producer, struct produce_part *part)
         parcel_drop(part->lane, part->parcel);
 }
 
-static void call_free(struct call *call)
+static void call_free(struct sim_call *call)
 {
     mem_free(container_of(call, struct produce_call, call));
 }
@@ -270,7 +270,7 @@ static void call_free(struct call *call)
 static void check_rows(struct sim_producer *producer, const struct produce_call *call,
     const struct produce_response *response)
 {
-    struct cluster *cluster = producer->client.cluster;
+    struct sim_cluster *cluster = producer->client.cluster;
     bool good = response->responses_count == call->count;
     for (int i = 0; good && i < call->count; i++) {
         const struct produce_response_topic_produce_response *topic = &response->responses[i];
@@ -285,7 +285,7 @@ static void check_rows(struct sim_producer *producer, const struct produce_call 
             producer->client.name);
 }
 
-static void produced(struct client *client, struct call *base, void *body)
+static void produced(struct sim_client *client, struct sim_call *base, void *body)
 {
     struct sim_producer *producer = producer_of(client);
     struct produce_call *call = container_of(base, struct produce_call, call);
@@ -314,7 +314,7 @@ static void produced(struct client *client, struct call *base, void *body)
 static void produce_send(
     struct sim_producer *producer, struct produce_call *call, struct parcel *const *parcels)
 {
-    struct cluster *cluster = producer->client.cluster;
+    struct sim_cluster *cluster = producer->client.cluster;
     int16_t min = 0;
     for (int i = 0; i < call->count; i++) {
         if (!uuid_zero(call->parts[i].topic) && min < VERSION_WITH_IDS)
@@ -357,7 +357,7 @@ static void produce_send(
 
 static void send_next(struct sim_producer *producer)
 {
-    struct cluster *cluster = producer->client.cluster;
+    struct sim_cluster *cluster = producer->client.cluster;
     struct produce_call *call = mem_zalloc(1, sizeof(*call));
     struct parcel *parcels[LANES_MAX];
     int first = (int)random_below(&cluster->random, (uint64_t)producer->lane_count);
@@ -394,7 +394,7 @@ static void send_next(struct sim_producer *producer)
  * for the partition may be in flight. */
 static void send_probe(struct sim_producer *producer)
 {
-    struct cluster *cluster = producer->client.cluster;
+    struct sim_cluster *cluster = producer->client.cluster;
     struct lane *lane =
         &producer->lanes[random_below(&cluster->random, (uint64_t)producer->lane_count)];
     bool again = cluster_chance(cluster, 1, 2);
@@ -411,10 +411,10 @@ static void send_probe(struct sim_producer *producer)
         parcel_free(parcel);
 }
 
-static void id_given(struct client *client, struct call *call, void *body)
+static void id_given(struct sim_client *client, struct sim_call *call, void *body)
 {
     struct sim_producer *producer = producer_of(client);
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     const struct init_producer_id_response *response = body;
     producer->asking = false;
     if (response && !response->error_code) {
@@ -432,7 +432,7 @@ static void id_given(struct client *client, struct call *call, void *body)
 static void ask_id(struct sim_producer *producer)
 {
     struct init_producer_id_request request;
-    struct call *call = mem_zalloc(1, sizeof(*call));
+    struct sim_call *call = mem_zalloc(1, sizeof(*call));
     codec_defaults(&init_producer_id_request_message, &request);
     request.transactional_id = (struct bytes){ 0 };
     request.transaction_timeout_ms = 60000;
@@ -445,7 +445,7 @@ static void ask_id(struct sim_producer *producer)
 /* ---- steps ---- */
 
 /* If the topic to which the lane sends was deleted, choose the new topic with the same name. */
-static void lane_choose(struct cluster *cluster, struct lane *lane)
+static void lane_choose(struct sim_cluster *cluster, struct lane *lane)
 {
     struct ledger_topic *topic = cluster->ledger.newest[lane->slot];
     bool there = topic && topic->known;
@@ -480,7 +480,7 @@ static void reset_producer(struct sim_producer *producer)
 
 static void build_some(struct sim_producer *producer)
 {
-    struct cluster *cluster = producer->client.cluster;
+    struct sim_cluster *cluster = producer->client.cluster;
     for (int i = 0; i < producer->lane_count; i++) {
         struct lane *lane = &producer->lanes[i];
         if (!lane->ready || lane->waiting >= WAITING_MAX || cluster_chance(cluster, 1, 2))
@@ -498,10 +498,10 @@ static bool is_busy(const struct sim_producer *producer)
            producer->client.socket.unsent.len > (256 << 10);
 }
 
-static void step(struct client *client)
+static void step(struct sim_client *client)
 {
     struct sim_producer *producer = producer_of(client);
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     client_again(client, cluster->calm ? 20 : 60);
     /* With acks=0 the broker reports an error by closing the connection. If a producer has nothing
      * to send, the broker may close the idle connection. */
@@ -527,12 +527,12 @@ static void step(struct client *client)
         send_probe(producer);
 }
 
-static void lost(struct client *client)
+static void lost(struct sim_client *client)
 {
     producer_of(client)->asking = false;
 }
 
-static void destroy(struct client *client)
+static void destroy(struct sim_client *client)
 {
     struct sim_producer *producer = producer_of(client);
     for (int i = 0; i < producer->lane_count; i++)
@@ -541,7 +541,7 @@ static void destroy(struct client *client)
     mem_free(producer);
 }
 
-size_t sim_producer_pending(const struct client *client)
+size_t sim_producer_pending(const struct sim_client *client)
 {
     const struct sim_producer *producer = container_of_const(client, struct sim_producer, client);
     size_t pending = 0;
@@ -553,7 +553,7 @@ size_t sim_producer_pending(const struct client *client)
 /* Choose a random partition to which no other lane of the producer sends. */
 static void lane_init(struct sim_producer *producer, struct lane *lane)
 {
-    struct cluster *cluster = producer->client.cluster;
+    struct sim_cluster *cluster = producer->client.cluster;
     bool taken;
     list_init(&lane->parcels);
     do {
@@ -566,7 +566,7 @@ static void lane_init(struct sim_producer *producer, struct lane *lane)
     } while (taken);
 }
 
-struct client *sim_producer_create(struct cluster *cluster, int index)
+struct sim_client *sim_producer_create(struct sim_cluster *cluster, int index)
 {
     struct sim_producer *producer = mem_zalloc(1, sizeof(*producer));
     client_init(&producer->client, cluster, "producer", index);

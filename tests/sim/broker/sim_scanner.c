@@ -11,7 +11,7 @@
 enum { VERSION_WITH_IDS = 13, AT_EARLIEST = -2, SCAN_BYTES = 1 << 18 };
 
 struct sim_scanner {
-    struct client client; /* must be the first member */
+    struct sim_client client; /* must be the first member */
     bool running, waiting;
     struct ledger_log *log; /* the log that the request reads */
     size_t topic;
@@ -20,7 +20,7 @@ struct sim_scanner {
     int64_t first, visible;
 };
 
-static struct sim_scanner *scanner_of(struct client *client)
+static struct sim_scanner *scanner_of(struct sim_client *client)
 {
     return container_of(client, struct sim_scanner, client);
 }
@@ -46,7 +46,7 @@ static struct ledger_log *current(struct sim_scanner *scanner)
 /* Return whether the response has no error. If it returns false, the scanner repeats the request,
  * or continues with the next log if this log was deleted. */
 static bool is_fine(
-    struct client *client, const struct call *call, int16_t error, struct ledger_log *log)
+    struct sim_client *client, const struct sim_call *call, int16_t error, struct ledger_log *log)
 {
     if (error == KAFKA_ERROR_UNKNOWN_TOPIC_ID || error == KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION) {
         ledger_miss(client->cluster, log->topic, call->sent);
@@ -59,7 +59,7 @@ static bool is_fine(
     return error == 0;
 }
 
-static void began(struct client *client, struct call *call, void *body)
+static void began(struct sim_client *client, struct sim_call *call, void *body)
 {
     struct sim_scanner *scanner = scanner_of(client);
     const struct list_offsets_response *response = body;
@@ -74,8 +74,8 @@ static void began(struct client *client, struct call *call, void *body)
 
 static void ask_start(struct sim_scanner *scanner, const struct ledger_log *log)
 {
-    struct cluster *cluster = scanner->client.cluster;
-    struct call *call = mem_zalloc(1, sizeof(*call));
+    struct sim_cluster *cluster = scanner->client.cluster;
+    struct sim_call *call = mem_zalloc(1, sizeof(*call));
     struct list_offsets_request request;
     codec_defaults(&list_offsets_request_message, &request);
     request.replica_id = -1;
@@ -91,11 +91,11 @@ static void ask_start(struct sim_scanner *scanner, const struct ledger_log *log)
         client_version(&scanner->client, API_LIST_OFFSETS, 1), &request, false);
 }
 
-static void read_on(
-    struct client *client, struct ledger_log *log, const struct fetch_response_partition_data *row)
+static void read_on(struct sim_client *client, struct ledger_log *log,
+    const struct fetch_response_partition_data *row)
 {
     struct sim_scanner *scanner = scanner_of(client);
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     struct bytes run = records_bytes(row->records);
     ledger_visible(cluster, log, scanner->visible, row->high_watermark);
     ledger_start(cluster, log, 0, row->log_start_offset);
@@ -120,13 +120,13 @@ static void read_on(
 }
 
 /* Return whether the response is empty because the broker had no memory for it. */
-static bool is_out_of_memory(struct cluster *cluster, const struct call *call,
+static bool is_out_of_memory(struct sim_cluster *cluster, const struct sim_call *call,
     const struct fetch_response_partition_data *row)
 {
     return records_bytes(row->records).len == 0 && cluster->answers_short_ns >= call->sent_ns;
 }
 
-static void fetched(struct client *client, struct call *call, void *body)
+static void fetched(struct sim_client *client, struct sim_call *call, void *body)
 {
     struct sim_scanner *scanner = scanner_of(client);
     const struct fetch_response *response = body;
@@ -145,8 +145,8 @@ static void fetched(struct client *client, struct call *call, void *body)
 
 static void ask_more(struct sim_scanner *scanner, const struct ledger_log *log)
 {
-    struct cluster *cluster = scanner->client.cluster;
-    struct call *call = mem_zalloc(1, sizeof(*call));
+    struct sim_cluster *cluster = scanner->client.cluster;
+    struct sim_call *call = mem_zalloc(1, sizeof(*call));
     struct fetch_request request;
     codec_defaults(&fetch_request_message, &request);
     request.max_bytes = SCAN_BYTES;
@@ -164,7 +164,7 @@ static void ask_more(struct sim_scanner *scanner, const struct ledger_log *log)
         client_version(&scanner->client, API_FETCH, VERSION_WITH_IDS), &request, false);
 }
 
-static void step(struct client *client)
+static void step(struct sim_client *client)
 {
     struct sim_scanner *scanner = scanner_of(client);
     client_again(client, 2);
@@ -184,19 +184,19 @@ static void step(struct client *client)
         ask_more(scanner, log);
 }
 
-static void lost(struct client *client)
+static void lost(struct sim_client *client)
 {
     /* the broker has restarted: read the log again from its start */
     scanner_of(client)->offset = -1;
 }
 
-static void destroy(struct client *client)
+static void destroy(struct sim_client *client)
 {
     client_done(client);
     mem_free(scanner_of(client));
 }
 
-void sim_scanner_begin(struct client *client)
+void sim_scanner_begin(struct sim_client *client)
 {
     struct sim_scanner *scanner = scanner_of(client);
     scanner->running = true;
@@ -205,12 +205,12 @@ void sim_scanner_begin(struct client *client)
     scanner->offset = -1;
 }
 
-bool sim_scanner_done(const struct client *client)
+bool sim_scanner_done(const struct sim_client *client)
 {
     return !container_of_const(client, struct sim_scanner, client)->running;
 }
 
-struct client *sim_scanner_create(struct cluster *cluster, int index)
+struct sim_client *sim_scanner_create(struct sim_cluster *cluster, int index)
 {
     struct sim_scanner *scanner = mem_zalloc(1, sizeof(*scanner));
     client_init(&scanner->client, cluster, "scanner", index);

@@ -26,7 +26,7 @@ struct held {
 };
 
 struct sim_share_member {
-    struct client client; /* must be the first member */
+    struct sim_client client; /* must be the first member */
     int seat;
     char id[64];
     int32_t epoch; /* the member epoch; 0: the member must join the group */
@@ -51,7 +51,7 @@ struct said {
 };
 
 struct share_call {
-    struct call call; /* must be the first member */
+    struct sim_call call; /* must be the first member */
     uint64_t life;
     /* bits of the partitions whose records the response may contain; 0: the request is no fetch */
     uint32_t parts;
@@ -60,7 +60,7 @@ struct share_call {
     struct said said[HELD_MAX];
 };
 
-static struct sim_share_member *share_member_of(struct client *client)
+static struct sim_share_member *share_member_of(struct sim_client *client)
 {
     return container_of(client, struct sim_share_member, client);
 }
@@ -71,7 +71,7 @@ static struct share_model_counts *counts_of(const struct sim_share_member *membe
 }
 
 static struct share_call *call_make(
-    void (*answered)(struct client *client, struct call *call, void *response))
+    void (*answered)(struct sim_client *client, struct sim_call *call, void *response))
 {
     struct share_call *call = mem_zalloc(1, sizeof(*call));
     call->call.answered = answered;
@@ -125,11 +125,11 @@ static void session_over(struct sim_share_member *member)
 
 /* ---- heartbeats ---- */
 
-static void beaten(struct client *client, struct call *call, void *body)
+static void beaten(struct sim_client *client, struct sim_call *call, void *body)
 {
     struct sim_share_member *member = share_member_of(client);
     const struct share_group_heartbeat_response *response = body;
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     int16_t error = response ? response->error_code : KAFKA_ERROR_NONE;
     member->beating = false;
     switch (error) {
@@ -165,7 +165,7 @@ static void beaten(struct client *client, struct call *call, void *body)
 
 static void beat(struct sim_share_member *member)
 {
-    struct cluster *cluster = member->client.cluster;
+    struct sim_cluster *cluster = member->client.cluster;
     struct share_group_heartbeat_request request;
     codec_defaults(&share_group_heartbeat_request_message, &request);
     if (!member->id[0])
@@ -195,7 +195,7 @@ static bool is_final(int8_t response)
 }
 
 /* Choose how to acknowledge the next record. renews: the request only renews locks. */
-static int8_t choose(struct cluster *cluster, bool renews)
+static int8_t choose(struct sim_cluster *cluster, bool renews)
 {
     if (renews)
         return SHARE_ACK_RENEW;
@@ -205,7 +205,7 @@ static int8_t choose(struct cluster *cluster, bool renews)
 
 static void say_some(struct sim_share_member *member, struct share_call *call, bool renews)
 {
-    struct cluster *cluster = member->client.cluster;
+    struct sim_cluster *cluster = member->client.cluster;
     for (int i = 0; i < member->held_count; i++) {
         const struct held *held = &member->held[i];
         bool late =
@@ -242,7 +242,7 @@ static void forget_old(struct sim_share_member *member)
 static void said_told(struct sim_share_member *member, const struct share_call *call,
     const struct said *said, int16_t error)
 {
-    struct cluster *cluster = member->client.cluster;
+    struct sim_cluster *cluster = member->client.cluster;
     struct share_model_counts *counts = counts_of(member);
     struct shared_record *item =
         share_model_item(share_model_of(cluster), said->part, said->offset);
@@ -285,7 +285,7 @@ static void said_told(struct sim_share_member *member, const struct share_call *
 static void part_said(
     struct sim_share_member *member, struct share_call *call, int part, int16_t error)
 {
-    struct cluster *cluster = member->client.cluster;
+    struct sim_cluster *cluster = member->client.cluster;
     bool sure = call->life == cluster->life, any = false;
     for (int i = 0; i < call->said_count; i++) {
         any |= call->said[i].part == part;
@@ -305,7 +305,7 @@ static void part_said(
 /* Mark the acknowledgements without a result as unsure. */
 static void rest_unsure(struct sim_share_member *member, struct share_call *call)
 {
-    struct cluster *cluster = member->client.cluster;
+    struct sim_cluster *cluster = member->client.cluster;
     for (int i = 0; i < call->said_count; i++) {
         if (call->said[i].part < 0)
             continue;
@@ -323,7 +323,7 @@ static void rest_unsure(struct sim_share_member *member, struct share_call *call
 static bool check_error_code(
     struct sim_share_member *member, struct share_call *call, const void *response, int16_t error)
 {
-    struct cluster *cluster = member->client.cluster;
+    struct sim_cluster *cluster = member->client.cluster;
     member->busy = false;
     if (!response) {
         rest_unsure(member, call);
@@ -346,7 +346,7 @@ static bool check_error_code(
 
 /* ---- ShareAcknowledge ---- */
 
-static void acknowledged(struct client *client, struct call *base, void *body)
+static void acknowledged(struct sim_client *client, struct sim_call *base, void *body)
 {
     struct sim_share_member *member = share_member_of(client);
     struct share_call *call = container_of(base, struct share_call, call);
@@ -378,7 +378,7 @@ struct run {
 /* Divide the acknowledgements for a partition into runs, in cluster->scratch. Returns the number of
  * runs. */
 static int32_t runs_of(
-    struct cluster *cluster, const struct share_call *call, int part, struct run **ret_runs)
+    struct sim_cluster *cluster, const struct share_call *call, int part, struct run **ret_runs)
 {
     struct run *runs = scratch_alloc(cluster, (size_t)call->said_count * sizeof(*runs));
     int32_t count = 0;
@@ -398,7 +398,7 @@ static int32_t runs_of(
     return count;
 }
 
-static void acknowledge_row(struct cluster *cluster, const struct share_call *call, int part,
+static void acknowledge_row(struct sim_cluster *cluster, const struct share_call *call, int part,
     struct share_acknowledge_request_acknowledge_partition *row)
 {
     struct run *runs;
@@ -413,7 +413,7 @@ static void acknowledge_row(struct cluster *cluster, const struct share_call *ca
                 runs[i].responses, runs[i].count };
 }
 
-static void fetch_row(struct cluster *cluster, const struct share_call *call, int part,
+static void fetch_row(struct sim_cluster *cluster, const struct share_call *call, int part,
     struct share_fetch_request_fetch_partition *row)
 {
     struct run *runs;
@@ -430,7 +430,7 @@ static void fetch_row(struct cluster *cluster, const struct share_call *call, in
 
 static void acknowledge(struct sim_share_member *member)
 {
-    struct cluster *cluster = member->client.cluster;
+    struct sim_cluster *cluster = member->client.cluster;
     struct share_acknowledge_request request;
     struct share_call *call = call_make(acknowledged);
     codec_defaults(&share_acknowledge_request_message, &request);
@@ -488,7 +488,7 @@ static int64_t acquired_count(const struct share_fetch_response_partition_data *
 static void take_row(struct sim_share_member *member, const struct share_call *call, int part,
     const struct share_fetch_response_partition_data *row)
 {
-    struct cluster *cluster = member->client.cluster;
+    struct sim_cluster *cluster = member->client.cluster;
     struct bytes run = records_bytes(row->records);
     struct batch_view batch;
     int64_t left = acquired_count(row);
@@ -519,7 +519,7 @@ static void take_row(struct sim_share_member *member, const struct share_call *c
 static void row_told(struct sim_share_member *member, struct share_call *call,
     const struct uuid *topic, const struct share_fetch_response_partition_data *row)
 {
-    struct cluster *cluster = member->client.cluster;
+    struct sim_cluster *cluster = member->client.cluster;
     int part = share_model_part_of(share_model_of(cluster), topic, row->partition_index);
     int16_t error = row->error_code;
     if (part < 0)
@@ -532,7 +532,7 @@ static void row_told(struct sim_share_member *member, struct share_call *call,
     take_row(member, call, part, row);
 }
 
-static void fetched(struct client *client, struct call *base, void *body)
+static void fetched(struct sim_client *client, struct sim_call *base, void *body)
 {
     struct sim_share_member *member = share_member_of(client);
     struct share_call *call = container_of(base, struct share_call, call);
@@ -559,7 +559,7 @@ static void fetched(struct client *client, struct call *base, void *body)
 static void name_parts(
     struct sim_share_member *member, struct share_call *call, struct share_fetch_request *request)
 {
-    struct cluster *cluster = member->client.cluster;
+    struct sim_cluster *cluster = member->client.cluster;
     request->topics =
         scratch_array(cluster, &share_fetch_request_fetch_topic_table, SHARE_MODEL_PARTS);
     request->forgotten_topics_data =
@@ -596,7 +596,7 @@ static void name_parts(
 
 static void fetch(struct sim_share_member *member)
 {
-    struct cluster *cluster = member->client.cluster;
+    struct sim_cluster *cluster = member->client.cluster;
     struct share_fetch_request request;
     struct share_call *call = call_make(fetched);
     codec_defaults(&share_fetch_request_message, &request);
@@ -625,7 +625,7 @@ static void fetch(struct sim_share_member *member)
 
 static void die(struct sim_share_member *member)
 {
-    struct cluster *cluster = member->client.cluster;
+    struct sim_cluster *cluster = member->client.cluster;
     cluster_log(cluster, "%s: dies", member->client.name);
     client_reset(&member->client);
     if (cluster_chance(cluster, 1, 2)) {
@@ -636,10 +636,10 @@ static void die(struct sim_share_member *member)
     event_set(cluster, &member->client.act, cluster_pick(cluster, 10, 5000) * CLOCK_NS_PER_MS);
 }
 
-static void step(struct client *client)
+static void step(struct sim_client *client)
 {
     struct sim_share_member *member = share_member_of(client);
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     client_again(client, PACE_MS);
     if (cluster->quiet || !share_model_of(cluster)->ready || !client_connect(client))
         return;
@@ -664,20 +664,20 @@ static void step(struct client *client)
         fetch(member);
 }
 
-static void lost(struct client *client)
+static void lost(struct sim_client *client)
 {
     struct sim_share_member *member = share_member_of(client);
     member->busy = member->beating = false;
     session_over(member);
 }
 
-static void destroy(struct client *client)
+static void destroy(struct sim_client *client)
 {
     client_done(client);
     mem_free(share_member_of(client));
 }
 
-struct client *sim_share_member_create(struct cluster *cluster, int seat)
+struct sim_client *sim_share_member_create(struct sim_cluster *cluster, int seat)
 {
     struct sim_share_member *member = mem_zalloc(1, sizeof(*member));
     client_init(&member->client, cluster, "member", seat);

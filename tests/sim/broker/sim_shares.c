@@ -33,12 +33,12 @@ enum {
 };
 
 struct stage {
-    struct cluster cluster; /* must be the first member */
+    struct sim_cluster cluster; /* must be the first member */
     struct share_model model;
-    struct client *producer;
+    struct sim_client *producer;
 };
 
-struct share_model *share_model_of(struct cluster *cluster)
+struct share_model *share_model_of(struct sim_cluster *cluster)
 {
     return &container_of(cluster, struct stage, cluster)->model;
 }
@@ -46,25 +46,25 @@ struct share_model *share_model_of(struct cluster *cluster)
 /* ---- the producer ---- */
 
 struct share_producer {
-    struct client client; /* must be the first member */
+    struct sim_client client; /* must be the first member */
     bool busy, producing;
     struct out batch;
 };
 
 struct stock_call {
-    struct call call; /* must be the first member */
+    struct sim_call call; /* must be the first member */
     int part;
     uint32_t number;
     int32_t count;
 };
 
-static struct share_producer *share_producer_of(struct client *client)
+static struct share_producer *share_producer_of(struct sim_client *client)
 {
     return container_of(client, struct share_producer, client);
 }
 
 static struct stock_call *ask(struct share_producer *producer,
-    void (*answered)(struct client *client, struct call *call, void *response))
+    void (*answered)(struct sim_client *client, struct sim_call *call, void *response))
 {
     struct stock_call *call = mem_zalloc(1, sizeof(*call));
     call->call.answered = answered;
@@ -72,13 +72,13 @@ static struct stock_call *ask(struct share_producer *producer,
     return call;
 }
 
-static struct stock_call *finish_call(struct client *client, struct call *call)
+static struct stock_call *finish_call(struct sim_client *client, struct sim_call *call)
 {
     share_producer_of(client)->busy = false;
     return container_of(call, struct stock_call, call);
 }
 
-static void topics_told(struct client *client, struct call *call, void *body)
+static void topics_told(struct sim_client *client, struct sim_call *call, void *body)
 {
     const struct metadata_response *response = body;
     struct share_model *model = share_model_of(client->cluster);
@@ -92,7 +92,7 @@ static void topics_told(struct client *client, struct call *call, void *body)
 
 static void make_topics(struct share_producer *producer)
 {
-    struct cluster *cluster = producer->client.cluster;
+    struct sim_cluster *cluster = producer->client.cluster;
     struct metadata_request request;
     codec_defaults(&metadata_request_message, &request);
     request.topics = scratch_array(cluster, &metadata_request_topic_table, SHARE_MODEL_TOPICS);
@@ -104,7 +104,7 @@ static void make_topics(struct share_producer *producer)
         NAMES_LAST_VERSION, &request, false);
 }
 
-static void group_set(struct client *client, struct call *call, void *body)
+static void group_set(struct sim_client *client, struct sim_call *call, void *body)
 {
     const struct incremental_alter_configs_response *response = body;
     int16_t error = response ? response->responses[0].error_code : KAFKA_ERROR_NONE;
@@ -119,7 +119,7 @@ static void group_set(struct client *client, struct call *call, void *body)
 /* Configure the group so that it starts with the first record. */
 static void set_group(struct share_producer *producer)
 {
-    struct cluster *cluster = producer->client.cluster;
+    struct sim_cluster *cluster = producer->client.cluster;
     struct incremental_alter_configs_request request;
     codec_defaults(&incremental_alter_configs_request_message, &request);
     request.resources_count = 1;
@@ -136,7 +136,7 @@ static void set_group(struct share_producer *producer)
         client_version(&producer->client, API_INCREMENTAL_ALTER_CONFIGS, 0), &request, false);
 }
 
-static void produced(struct client *client, struct call *base, void *body)
+static void produced(struct sim_client *client, struct sim_call *base, void *body)
 {
     struct stock_call *call = finish_call(client, base);
     share_producer_of(client)->producing = false;
@@ -157,7 +157,7 @@ static void produced(struct client *client, struct call *base, void *body)
 
 static void build(struct share_producer *producer, const struct stock_call *call)
 {
-    struct cluster *cluster = producer->client.cluster;
+    struct sim_cluster *cluster = producer->client.cluster;
     struct batch_builder builder = { 0 };
     struct batch_options options = batch_options_plain(CODEC_NONE);
     batch_builder_begin(&builder, &options);
@@ -176,7 +176,7 @@ static void build(struct share_producer *producer, const struct stock_call *call
 
 static void produce(struct share_producer *producer)
 {
-    struct cluster *cluster = producer->client.cluster;
+    struct sim_cluster *cluster = producer->client.cluster;
     struct produce_request request;
     struct stock_call *call = ask(producer, produced);
     producer->producing = true;
@@ -202,10 +202,10 @@ static void produce(struct share_producer *producer)
         (int16_t)cluster_pick(cluster, 3, NAMES_LAST_VERSION), &request, false);
 }
 
-static void described(struct client *client, struct call *base, void *body)
+static void described(struct sim_client *client, struct sim_call *base, void *body)
 {
     const struct describe_share_group_offsets_response *response = body;
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     const struct describe_share_group_offsets_response_group *group =
         response ? response->groups : NULL;
     int32_t topics = group && !group->error_code ? group->topics_count : 0;
@@ -223,7 +223,7 @@ static void described(struct client *client, struct call *base, void *body)
 
 static void describe(struct share_producer *producer)
 {
-    struct cluster *cluster = producer->client.cluster;
+    struct sim_cluster *cluster = producer->client.cluster;
     struct describe_share_group_offsets_request request;
     codec_defaults(&describe_share_group_offsets_request_message, &request);
     request.groups_count = 1;
@@ -234,10 +234,10 @@ static void describe(struct share_producer *producer)
         API_DESCRIBE_SHARE_GROUP_OFFSETS, PARTS_TOLD_VERSION, &request, false);
 }
 
-static void share_producer_step(struct client *client)
+static void share_producer_step(struct sim_client *client)
 {
     struct share_producer *producer = share_producer_of(client);
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     const struct share_model *model = share_model_of(cluster);
     client_again(client, 50);
     if (producer->busy || cluster->quiet || !client_connect(client))
@@ -252,19 +252,19 @@ static void share_producer_step(struct client *client)
         describe(producer);
 }
 
-static void share_producer_lost(struct client *client)
+static void share_producer_lost(struct sim_client *client)
 {
     share_producer_of(client)->busy = false;
 }
 
-static void share_producer_destroy(struct client *client)
+static void share_producer_destroy(struct sim_client *client)
 {
     out_done(&share_producer_of(client)->batch);
     client_done(client);
     mem_free(share_producer_of(client));
 }
 
-static struct client *share_producer_create(struct cluster *cluster)
+static struct sim_client *share_producer_create(struct sim_cluster *cluster)
 {
     struct share_producer *producer = mem_zalloc(1, sizeof(*producer));
     client_init(&producer->client, cluster, "creator", 0);
@@ -281,7 +281,7 @@ struct simulation {
     struct share_model_counts counts;
 };
 
-static void trouble(struct cluster *cluster)
+static void trouble(struct sim_cluster *cluster)
 {
     switch (random_below(&cluster->random, 12000)) {
     case 0:
@@ -297,7 +297,7 @@ static void trouble(struct cluster *cluster)
     }
 }
 
-static void settle(struct cluster *cluster)
+static void settle(struct sim_cluster *cluster)
 {
     const struct stage *stage = container_of(cluster, struct stage, cluster);
     for (int64_t ms = 0; ms < SETTLE_MS; ms += SETTLE_STEP_MS) {
@@ -311,7 +311,7 @@ static void settle(struct cluster *cluster)
 }
 
 /* Check that no record is delivered again or lost. */
-static void stay(struct cluster *cluster)
+static void stay(struct sim_cluster *cluster)
 {
     uint64_t given = share_model_of(cluster)->counts->given;
     cluster_run(cluster, STAY_MS);
@@ -320,7 +320,7 @@ static void stay(struct cluster *cluster)
         cluster_fail(cluster, "all records were dealt with, and some are given again");
 }
 
-static void finish(struct cluster *cluster)
+static void finish(struct sim_cluster *cluster)
 {
     cluster_log(cluster, "cluster: faults have ended");
     cluster_end_faults(cluster);
@@ -333,7 +333,7 @@ static void finish(struct cluster *cluster)
 }
 
 /* Checks the invariants of the share group and of its partitions and sessions. */
-static void check_invariants(const struct cluster *cluster)
+static void check_invariants(const struct sim_cluster *cluster)
 {
     const struct broker *broker = cluster->server.broker;
     if (!broker)
@@ -349,7 +349,7 @@ static uint64_t run(void *context, uint64_t seed, uint64_t steps, bool verbose)
 {
     struct simulation *simulation = context;
     struct stage *stage = mem_zalloc(1, sizeof(*stage));
-    struct cluster *cluster = &stage->cluster;
+    struct sim_cluster *cluster = &stage->cluster;
     stage->model.counts = &simulation->counts;
     cluster_init(cluster, seed, verbose, &simulation->totals, (const char *[]){ NULL });
     stage->producer = share_producer_create(cluster);

@@ -26,18 +26,18 @@ enum {
 
 /* A cluster with the model of its transactions. */
 struct stage {
-    struct cluster cluster; /* must be the first member */
+    struct sim_cluster cluster; /* must be the first member */
     struct txn_model txns;
-    struct client *transactors[TRANSACTORS];
-    struct client *reader;
+    struct sim_client *transactors[TRANSACTORS];
+    struct sim_client *reader;
 };
 
-struct txn_model *txn_model_of(struct cluster *cluster)
+struct txn_model *txn_model_of(struct sim_cluster *cluster)
 {
     return &container_of(cluster, struct stage, cluster)->txns;
 }
 
-static void trouble(struct cluster *cluster)
+static void trouble(struct sim_cluster *cluster)
 {
     switch (random_below(&cluster->random, 20000)) {
     case 0:
@@ -67,7 +67,7 @@ static bool is_settled(const struct stage *stage)
 
 static void settle(struct stage *stage)
 {
-    struct cluster *cluster = &stage->cluster;
+    struct sim_cluster *cluster = &stage->cluster;
     for (int64_t ms = 0; ms < SETTLE_MS_MAX; ms += SETTLE_MS_STEP) {
         if (is_settled(stage))
             return;
@@ -119,7 +119,7 @@ static void read_all(struct stage *stage)
 
 static void finish(struct stage *stage)
 {
-    struct cluster *cluster = &stage->cluster;
+    struct sim_cluster *cluster = &stage->cluster;
     cluster_log(cluster, "cluster: faults have ended");
     cluster_end_faults(cluster);
     cluster_run(cluster, THIN_MS); /* some producers disappear, together with the broker */
@@ -143,7 +143,7 @@ static uint64_t run(void *context, uint64_t seed, uint64_t steps, bool verbose)
 {
     struct simulation *simulation = context;
     struct stage *stage = mem_zalloc(1, sizeof(*stage));
-    struct cluster *cluster = &stage->cluster;
+    struct sim_cluster *cluster = &stage->cluster;
     stage->txns.counts = &simulation->counts;
     cluster_init(cluster, seed, verbose, &simulation->totals, (const char *[]){ NULL });
     for (int i = 0; i < TRANSACTORS; i++)

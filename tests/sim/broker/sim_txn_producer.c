@@ -22,7 +22,7 @@ enum stage { AT_TOPICS, AT_INIT, AT_ADD, AT_SEND, AT_OFFSET, AT_END };
 enum { IDS_LAST_VERSION = 12, RECORDS_MAX = 4 };
 
 struct txn_producer {
-    struct client client; /* must be the first member */
+    struct sim_client client; /* must be the first member */
     int id;
     bool v2, waiting, commits;
     /* decided: it was decided after the faults whether the producer ends forever; dead: the
@@ -44,7 +44,7 @@ struct txn_producer {
     struct out data[TXN_PARTS];
 };
 
-static struct txn_producer *transactor_of(struct client *client)
+static struct txn_producer *transactor_of(struct sim_client *client)
 {
     return container_of(client, struct txn_producer, client);
 }
@@ -85,7 +85,7 @@ static bool is_fencing(int16_t error)
 
 /* Return whether a newer producer with the same transactional id was known before the request was
  * sent. */
-static bool was_fenced(const struct txn_producer *t, const struct call *call)
+static bool was_fenced(const struct txn_producer *t, const struct sim_call *call)
 {
     const struct txn_model *txns = txn_model_of(t->client.cluster);
     return txns->newest[t->id].moment && txns->newest[t->id].moment < call->sent &&
@@ -95,9 +95,9 @@ static bool was_fenced(const struct txn_producer *t, const struct call *call)
 
 /* Handle the error code of a response. Returns false if the request must be repeated, or if the
  * transaction has ended. */
-static bool is_fine(struct txn_producer *t, const struct call *call, int16_t error)
+static bool is_fine(struct txn_producer *t, const struct sim_call *call, int16_t error)
 {
-    struct cluster *cluster = t->client.cluster;
+    struct sim_cluster *cluster = t->client.cluster;
     if (error == 0) {
         if (was_fenced(t, call))
             cluster_fail(cluster, "%s: %s of a zombie (%" PRId64 "/%d) was accepted",
@@ -129,9 +129,9 @@ static bool schedule_next(struct txn_producer *t, const void *response)
 }
 
 static void ask(struct txn_producer *t, int16_t api, int16_t version, const void *request,
-    void (*answered)(struct client *client, struct call *call, void *response))
+    void (*answered)(struct sim_client *client, struct sim_call *call, void *response))
 {
-    struct call *call = mem_zalloc(1, sizeof(*call));
+    struct sim_call *call = mem_zalloc(1, sizeof(*call));
     call->answered = answered;
     t->waiting = true;
     client_send(&t->client, call, api, version, request, false);
@@ -151,7 +151,7 @@ static struct bytes group_of(const struct txn_producer *t)
 
 /* ---- topics -------------------------------------------------------------------------------- */
 
-static void topics_told(struct client *client, struct call *call, void *body)
+static void topics_told(struct sim_client *client, struct sim_call *call, void *body)
 {
     struct txn_producer *t = transactor_of(client);
     const struct metadata_response *response = body;
@@ -168,7 +168,7 @@ static void topics_told(struct client *client, struct call *call, void *body)
 
 static void ask_topics(struct txn_producer *t)
 {
-    struct cluster *cluster = t->client.cluster;
+    struct sim_cluster *cluster = t->client.cluster;
     struct metadata_request request;
     codec_defaults(&metadata_request_message, &request);
     request.topics = scratch_array(cluster, &metadata_request_topic_table, TXN_TOPICS);
@@ -183,7 +183,7 @@ static void ask_topics(struct txn_producer *t)
 
 static void plan(struct txn_producer *t)
 {
-    struct cluster *cluster = t->client.cluster;
+    struct sim_cluster *cluster = t->client.cluster;
     struct txn_model *txns = txn_model_of(cluster);
     mem_grow(txns->txns, &txns->capacity, txns->count + 1);
     struct txn *txn = &txns->txns[txns->count++];
@@ -202,10 +202,10 @@ static void plan(struct txn_producer *t)
     txns->counts->begun++;
 }
 
-static void init_told(struct client *client, struct call *call, void *body)
+static void init_told(struct sim_client *client, struct sim_call *call, void *body)
 {
     struct txn_producer *t = transactor_of(client);
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     const struct init_producer_id_response *response = body;
     bool bumped = t->bumps;
     t->bumps = false;
@@ -234,7 +234,7 @@ static void init_told(struct client *client, struct call *call, void *body)
 
 static void ask_init(struct txn_producer *t)
 {
-    struct cluster *cluster = t->client.cluster;
+    struct sim_cluster *cluster = t->client.cluster;
     struct init_producer_id_request request;
     codec_defaults(&init_producer_id_request_message, &request);
     request.transactional_id = id_of(t);
@@ -250,7 +250,7 @@ static void ask_init(struct txn_producer *t)
 
 /* ---- add (version 1) ----------------------------------------------------------------------- */
 
-static void parts_added(struct client *client, struct call *call, void *body)
+static void parts_added(struct sim_client *client, struct sim_call *call, void *body)
 {
     struct txn_producer *t = transactor_of(client);
     const struct add_partitions_to_txn_response *response = body;
@@ -263,7 +263,7 @@ static void parts_added(struct client *client, struct call *call, void *body)
 
 static void ask_add_parts(struct txn_producer *t)
 {
-    struct cluster *cluster = t->client.cluster;
+    struct sim_cluster *cluster = t->client.cluster;
     struct add_partitions_to_txn_request request;
     codec_defaults(&add_partitions_to_txn_request_message, &request);
     request.v3_and_below_transactional_id = id_of(t);
@@ -286,7 +286,7 @@ static void ask_add_parts(struct txn_producer *t)
     ask(t, API_ADD_PARTITIONS_TO_TXN, (int16_t)cluster_pick(cluster, 0, 3), &request, parts_added);
 }
 
-static void group_added(struct client *client, struct call *call, void *body)
+static void group_added(struct sim_client *client, struct sim_call *call, void *body)
 {
     struct txn_producer *t = transactor_of(client);
     const struct add_offsets_to_txn_response *response = body;
@@ -319,7 +319,7 @@ static void ask_add(struct txn_producer *t)
  * partition. */
 static void build(struct txn_producer *t, int part)
 {
-    struct cluster *cluster = t->client.cluster;
+    struct sim_cluster *cluster = t->client.cluster;
     struct batch_builder builder = { 0 };
     struct batch_options options = batch_options_plain(CODEC_NONE);
     uint8_t value[200] = { 0 };
@@ -342,7 +342,7 @@ static void build(struct txn_producer *t, int part)
     batch_builder_done(&builder);
 }
 
-static void batches_told(struct client *client, struct call *call, void *body)
+static void batches_told(struct sim_client *client, struct sim_call *call, void *body)
 {
     struct txn_producer *t = transactor_of(client);
     const struct produce_response *response = body;
@@ -370,7 +370,7 @@ static void batches_told(struct client *client, struct call *call, void *body)
 
 static void ask_send(struct txn_producer *t)
 {
-    struct cluster *cluster = t->client.cluster;
+    struct sim_cluster *cluster = t->client.cluster;
     if (!t->todo && t->rounds == 0) {
         t->stage = AT_OFFSET;
         return;
@@ -414,7 +414,7 @@ static void ask_send(struct txn_producer *t)
 
 /* ---- offset and end ------------------------------------------------------------------------ */
 
-static void offset_told(struct client *client, struct call *call, void *body)
+static void offset_told(struct sim_client *client, struct sim_call *call, void *body)
 {
     struct txn_producer *t = transactor_of(client);
     const struct txn_offset_commit_response *response = body;
@@ -427,7 +427,7 @@ static void offset_told(struct client *client, struct call *call, void *body)
 
 static void ask_offset(struct txn_producer *t)
 {
-    struct cluster *cluster = t->client.cluster;
+    struct sim_cluster *cluster = t->client.cluster;
     struct txn_offset_commit_request request;
     if (txn_of(t)->offset_partition < 0) {
         t->stage = AT_END;
@@ -451,7 +451,7 @@ static void ask_offset(struct txn_producer *t)
         offset_told);
 }
 
-static void end_told(struct client *client, struct call *call, void *body)
+static void end_told(struct sim_client *client, struct sim_call *call, void *body)
 {
     struct txn_producer *t = transactor_of(client);
     const struct end_txn_response *response = body;
@@ -482,7 +482,7 @@ static void end_told(struct client *client, struct call *call, void *body)
 
 static void ask_end(struct txn_producer *t)
 {
-    struct cluster *cluster = t->client.cluster;
+    struct sim_cluster *cluster = t->client.cluster;
     struct end_txn_request request;
     codec_defaults(&end_txn_request_message, &request);
     request.transactional_id = id_of(t);
@@ -499,7 +499,7 @@ static void ask_end(struct txn_producer *t)
 /* Do something unusual. Returns true if this step must not send anything else. */
 static bool misbehave(struct txn_producer *t)
 {
-    struct cluster *cluster = t->client.cluster;
+    struct sim_cluster *cluster = t->client.cluster;
     if (cluster->calm || !t->txn || !cluster_chance(cluster, 1, 40))
         return false;
     if (cluster_chance(cluster, 1, 2)) {
@@ -519,7 +519,7 @@ static bool misbehave(struct txn_producer *t)
  * open transactions time out. */
 static bool is_dead(struct txn_producer *t)
 {
-    struct cluster *cluster = t->client.cluster;
+    struct sim_cluster *cluster = t->client.cluster;
     if (!cluster->calm || t->decided)
         return t->dead;
     t->decided = true;
@@ -532,10 +532,10 @@ static bool is_dead(struct txn_producer *t)
     return t->dead;
 }
 
-static void step(struct client *client)
+static void step(struct sim_client *client)
 {
     struct txn_producer *t = transactor_of(client);
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     client_again(client, cluster->calm ? 20 : 60);
     /* after the faults the producer may send nothing for a long time, so the broker may close the
      * idle connection */
@@ -557,12 +557,12 @@ static void step(struct client *client)
     }
 }
 
-static void lost(struct client *client)
+static void lost(struct sim_client *client)
 {
     (void)client;
 }
 
-static void destroy(struct client *client)
+static void destroy(struct sim_client *client)
 {
     struct txn_producer *t = transactor_of(client);
     for (int i = 0; i < TXN_PARTS; i++)
@@ -571,13 +571,13 @@ static void destroy(struct client *client)
     mem_free(t);
 }
 
-bool sim_txn_producer_busy(const struct client *client)
+bool sim_txn_producer_busy(const struct sim_client *client)
 {
     const struct txn_producer *t = container_of_const(client, struct txn_producer, client);
     return t->txn || t->waiting;
 }
 
-struct client *sim_txn_producer_create(struct cluster *cluster, int index)
+struct sim_client *sim_txn_producer_create(struct sim_cluster *cluster, int index)
 {
     struct txn_producer *t = mem_zalloc(1, sizeof(*t));
     client_init(&t->client, cluster, "txn-sender", index);

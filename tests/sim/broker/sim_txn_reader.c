@@ -27,13 +27,13 @@ struct reader_part {
 };
 
 struct txn_reader {
-    struct client client; /* must be the first member */
+    struct sim_client client; /* must be the first member */
     bool waiting;
     bool again; /* the reader must start again, and ignores responses to older requests */
     struct reader_part parts[TXN_PARTS];
 };
 
-static struct txn_reader *reader_of_client(struct client *client)
+static struct txn_reader *reader_of_client(struct sim_client *client)
 {
     return container_of(client, struct txn_reader, client);
 }
@@ -58,7 +58,7 @@ static void check_epoch(struct txn_reader *r, int part, const struct batch_view 
 
 static void see(struct txn_reader *r, int part, const struct batch_view *batch)
 {
-    struct cluster *cluster = r->client.cluster;
+    struct sim_cluster *cluster = r->client.cluster;
     struct txn_model *txns = txn_model_of(cluster);
     struct reader_part *p = &r->parts[part];
     struct record_reader records;
@@ -140,7 +140,7 @@ static void drop_end(struct dropping *dropping, const struct batch_view *batch)
 static void read_row(struct txn_reader *r, int part,
     const struct fetch_response_partition_data *row, int64_t sent_ns)
 {
-    struct cluster *cluster = r->client.cluster;
+    struct sim_cluster *cluster = r->client.cluster;
     struct reader_part *p = &r->parts[part];
     struct bytes run = records_bytes(row->records);
     struct batch_view batch;
@@ -176,7 +176,7 @@ static void read_row(struct txn_reader *r, int part,
     mem_free(dropping.taken);
 }
 
-static void fetched(struct client *client, struct call *call, void *body)
+static void fetched(struct sim_client *client, struct sim_call *call, void *body)
 {
     struct txn_reader *r = reader_of_client(client);
     const struct fetch_response *response = body;
@@ -196,8 +196,8 @@ static void fetched(struct client *client, struct call *call, void *body)
 
 static void ask_fetch(struct txn_reader *r)
 {
-    struct cluster *cluster = r->client.cluster;
-    struct call *call = mem_zalloc(1, sizeof(*call));
+    struct sim_cluster *cluster = r->client.cluster;
+    struct sim_call *call = mem_zalloc(1, sizeof(*call));
     struct fetch_request request;
     codec_defaults(&fetch_request_message, &request);
     request.max_wait_ms = (int32_t)cluster_pick(cluster, 0, 300);
@@ -248,16 +248,16 @@ static int64_t newest_offset(const struct txn_model *txns, int id, int partition
 }
 
 struct offset_call {
-    struct call call; /* must be the first member */
+    struct sim_call call; /* must be the first member */
     int id;
     bool stable;
 };
 
-static void offset_told(struct client *client, struct call *call, void *body)
+static void offset_told(struct sim_client *client, struct sim_call *call, void *body)
 {
     struct txn_reader *r = reader_of_client(client);
     struct offset_call *asked = container_of(call, struct offset_call, call);
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     struct txn_model *txns = txn_model_of(cluster);
     const struct offset_fetch_response *response = body;
     bool all_read = sim_txn_reader_done(client);
@@ -291,7 +291,7 @@ static void offset_told(struct client *client, struct call *call, void *body)
 static void ask_offsets(struct txn_reader *r)
 {
     static const char *const groups[TXN_IDS] = { "group-0", "group-1", "group-2" };
-    struct cluster *cluster = r->client.cluster;
+    struct sim_cluster *cluster = r->client.cluster;
     struct offset_call *asked = mem_zalloc(1, sizeof(*asked));
     struct offset_fetch_request request;
     asked->id = (int)random_below(&cluster->random, TXN_IDS);
@@ -312,10 +312,10 @@ static void ask_offsets(struct txn_reader *r)
 
 /* ---- the role ------------------------------------------------------------------------------ */
 
-static void step(struct client *client)
+static void step(struct sim_client *client)
 {
     struct txn_reader *r = reader_of_client(client);
-    struct cluster *cluster = client->cluster;
+    struct sim_cluster *cluster = client->cluster;
     client_again(client, 20);
     if (r->waiting || !client_connect(client))
         return;
@@ -330,23 +330,23 @@ static void step(struct client *client)
         ask_fetch(r);
 }
 
-static void lost(struct client *client)
+static void lost(struct sim_client *client)
 {
     reader_of_client(client)->waiting = false;
 }
 
-static void destroy(struct client *client)
+static void destroy(struct sim_client *client)
 {
     client_done(client);
     mem_free(reader_of_client(client));
 }
 
-void sim_txn_reader_again(struct client *client)
+void sim_txn_reader_again(struct sim_client *client)
 {
     reader_of_client(client)->again = true;
 }
 
-bool sim_txn_reader_done(const struct client *client)
+bool sim_txn_reader_done(const struct sim_client *client)
 {
     const struct txn_reader *r = container_of_const(client, struct txn_reader, client);
     const struct txn_model *txns = txn_model_of(client->cluster);
@@ -356,7 +356,7 @@ bool sim_txn_reader_done(const struct client *client)
     return true;
 }
 
-struct client *sim_txn_reader_create(struct cluster *cluster, int index)
+struct sim_client *sim_txn_reader_create(struct sim_cluster *cluster, int index)
 {
     struct txn_reader *r = mem_zalloc(1, sizeof(*r));
     client_init(&r->client, cluster, "reader", index);

@@ -58,16 +58,16 @@ struct txn_model {
 };
 
 /* Return the model of a cluster. sim_transactions.c defines this function. */
-struct txn_model *txn_model_of(struct cluster *cluster);
+struct txn_model *txn_model_of(struct sim_cluster *cluster);
 
-struct client *sim_txn_producer_create(struct cluster *cluster, int index);
+struct sim_client *sim_txn_producer_create(struct sim_cluster *cluster, int index);
 /* Return whether the producer has an open transaction. Call it after the faults. */
-bool sim_txn_producer_busy(const struct client *client);
+bool sim_txn_producer_busy(const struct sim_client *client);
 
-struct client *sim_txn_reader_create(struct cluster *cluster, int index);
+struct sim_client *sim_txn_reader_create(struct sim_cluster *cluster, int index);
 /* Read everything again from the beginning, and compare it with the previous result. */
-void sim_txn_reader_again(struct client *client);
+void sim_txn_reader_again(struct sim_client *client);
 /* Return whether the client has read everything, and no transaction is open. */
-bool sim_txn_reader_done(const struct client *client);
+bool sim_txn_reader_done(const struct sim_client *client);
 
 #endif

@@ -108,7 +108,7 @@ static void operation(struct storage_model *model)
 
 /* Start with an empty disk, and crash while the data directory is created and shortly after
  * that. */
-static void birth(const struct campaign *campaign, uint64_t seed, struct totals *totals)
+static void birth(const struct campaign *campaign, uint64_t seed, struct history_totals *totals)
 {
     struct storage_model model;
     model_begin(&model, seed, totals);
@@ -141,7 +141,7 @@ static void birth(const struct campaign *campaign, uint64_t seed, struct totals 
     model_end(&model);
 }
 
-uint64_t campaign_run(const struct campaign *campaign, uint64_t seed, struct totals *totals)
+uint64_t campaign_run(const struct campaign *campaign, uint64_t seed, struct history_totals *totals)
 {
     for (uint64_t i = 0; i < BIRTHS; i++)
         birth(campaign, seed ^ (i + 1) << 40, totals);
@@ -169,7 +169,7 @@ uint64_t campaign_run(const struct campaign *campaign, uint64_t seed, struct tot
     return trace;
 }
 
-int campaign_rows(const struct totals *t, bool must)
+int campaign_rows(const struct history_totals *t, bool must)
 {
     const struct seeds_row rows[] = {
         { "commits", t->commits },

@@ -15,8 +15,9 @@ struct campaign {
 };
 
 /* Run a seed. Exits with 1 if a check of history.h fails. Returns the hash of the trace. */
-uint64_t campaign_run(const struct campaign *campaign, uint64_t seed, struct totals *totals);
+uint64_t campaign_run(
+    const struct campaign *campaign, uint64_t seed, struct history_totals *totals);
 /* Print the counts. Returns the number of counts that are zero, or 0 if `must` is false. */
-int campaign_rows(const struct totals *totals, bool must);
+int campaign_rows(const struct history_totals *totals, bool must);
 
 #endif

@@ -207,8 +207,8 @@ static bool pending_commit(struct storage_model *model, struct pending_commit *f
 }
 
 /* Build a batch. large: size of its first value; 0: random. */
-static void build_batch_of(
-    struct storage_model *model, struct part *part, int64_t sequence, size_t large, struct out *out)
+static void build_batch_of(struct storage_model *model, struct history_part *part, int64_t sequence,
+    size_t large, struct out *out)
 {
     struct batch_options options = batch_options_plain(CODEC_NONE);
     options.producer_id = producer_of(part->slot, part->partition);
@@ -241,7 +241,7 @@ static void build_batch_of(
 }
 
 static void build_batch(
-    struct storage_model *model, struct part *part, int64_t sequence, struct out *out)
+    struct storage_model *model, struct history_part *part, int64_t sequence, struct out *out)
 {
     build_batch_of(model, part, sequence, 0, out);
 }
@@ -250,7 +250,7 @@ static void build_batch(
 struct freight {
     struct large_batch large;
     struct storage_model *model;
-    struct part part;
+    struct history_part part;
     struct out batch;
     int16_t acks;
 };
@@ -288,7 +288,7 @@ void do_large(struct storage_model *model)
     struct freight *freight = mem_zalloc(1, sizeof(*freight));
     freight->model = model;
     freight->acks = random_chance(&model->random, 1, 2) ? -1 : 1;
-    freight->part = (struct part){ .slot = (int)random_below(&model->random, SLOTS),
+    freight->part = (struct history_part){ .slot = (int)random_below(&model->random, SLOTS),
         .partition = (int)random_below(&model->random, PARTITIONS),
         .count = (int32_t)random_between(&model->random, 1, 3) };
     struct log *log = log_of(model, freight->part.slot, freight->part.partition);
@@ -312,8 +312,8 @@ void do_append_to(struct storage_model *model, int (*logs)[2], int count, int16_
     struct out batches[PARTS_MAX] = { 0 };
     flight->writes.acks = acks;
     for (int i = 0; i < count; i++) {
-        struct part *part = &op.parts[op.part_count];
-        *part = (struct part){ .slot = logs[i][0],
+        struct history_part *part = &op.parts[op.part_count];
+        *part = (struct history_part){ .slot = logs[i][0],
             .partition = logs[i][1],
             .count = (int32_t)random_between(&model->random, 1, 5) };
         struct log *log = log_of(model, part->slot, part->partition);
@@ -419,7 +419,7 @@ void do_raise(struct storage_model *model)
 /* ---- reads ---- */
 
 /* Return the batch in the first `count` commits that begins at this offset of the topic. */
-const struct part *part_at(
+const struct history_part *part_at(
     const struct storage_model *model, size_t count, int slot, int partition, int64_t offset)
 {
     for (size_t i = count; i-- > 0;) {
@@ -427,7 +427,7 @@ const struct part *part_at(
         if (op->kind == OP_CREATE && op->slot == slot)
             return NULL;
         for (int k = 0; op->kind == OP_APPEND && k < op->part_count; k++) {
-            const struct part *part = &op->parts[k];
+            const struct history_part *part = &op->parts[k];
             if (part->slot == slot && part->partition == partition && part->base == offset)
                 return part;
         }
@@ -447,7 +447,7 @@ static int64_t check_batches(struct storage_model *model, struct bytes run, int 
         if (next >= 0 && view.base_offset != next)
             fail(model, "slot %d-%d: a gap from %" PRId64 " to %" PRId64, slot, partition, next,
                 view.base_offset);
-        const struct part *part =
+        const struct history_part *part =
             part_at(model, model->op_count, slot, partition, view.base_offset);
         if (!part || part->crc != view.crc || part->count != view.count ||
             part->epoch != view.leader_epoch)
@@ -573,7 +573,7 @@ size_t survivors_least(struct storage_model *model, bool power)
         const struct op *op = &model->ops[i];
         bool shown = false;
         for (int k = 0; op->kind == OP_APPEND && k < op->part_count; k++) {
-            const struct part *part = &op->parts[k];
+            const struct history_part *part = &op->parts[k];
             struct log *log = log_of(model, part->slot, part->partition);
             shown |=
                 log &&
@@ -667,12 +667,12 @@ static void check_producers(struct storage_model *model)
     for (size_t i = model->op_count; i-- > 0;) {
         const struct op *op = &model->ops[i];
         for (int k = 0; op->kind == OP_APPEND && k < op->part_count; k++) {
-            const struct part *part = &op->parts[k];
+            const struct history_part *part = &op->parts[k];
             struct log *log = log_of(model, part->slot, part->partition);
             if (!log || part->base + part->count != log->end_offset ||
                 part_at(model, model->op_count, part->slot, part->partition, part->base) != part)
                 continue;
-            struct part again = *part;
+            struct history_part again = *part;
             struct out batch = { 0 };
             build_batch(model, &again, part->base, &batch);
             int64_t base = -1, append_ms;
@@ -741,7 +741,7 @@ static void check_lost(struct storage_model *model, size_t kept)
         const struct op *op = &model->ops[i];
         bool told = op->kind == OP_APPEND && (op->acked || op->shown);
         for (int k = 0; told && k < op->part_count; k++) {
-            const struct part *part = &op->parts[k];
+            const struct history_part *part = &op->parts[k];
             const struct log *log = log_of(model, part->slot, part->partition);
             if (log &&
                 part_at(model, model->op_count, part->slot, part->partition, part->base) == part &&
@@ -944,7 +944,7 @@ void model_run_until(struct storage_model *model, int64_t until_ns, bool late)
         model->sim.now_ns = until_ns;
 }
 
-void model_begin(struct storage_model *model, uint64_t seed, struct totals *totals)
+void model_begin(struct storage_model *model, uint64_t seed, struct history_totals *totals)
 {
     *model = (struct storage_model){
         .seed = seed, .totals = totals, .random = random_seeded(seed ^ 0x5eed)
@@ -998,7 +998,7 @@ uint64_t model_hash(const struct storage_model *model)
         out_bytes(&facts, parts, sizeof(parts));
         out_bytes(&facts, op->id.b, sizeof(op->id.b));
         for (int k = 0; k < op->part_count; k++) {
-            const struct part *part = &op->parts[k];
+            const struct history_part *part = &op->parts[k];
             const int64_t of[] = { part->slot, part->partition, part->base, part->count,
                 part->epoch, part->crc };
             out_bytes(&facts, of, sizeof(of));

@@ -40,7 +40,7 @@ enum { SLOT_ACKS, SLOT_FSYNC, SLOT_INTERVAL, SLOT_OS };
 
 enum op_kind { OP_APPEND, OP_PUT, OP_CREATE, OP_DELETE, OP_RAISE };
 
-struct part {
+struct history_part {
     int slot, partition;
     int64_t base;
     int32_t count, epoch;
@@ -50,7 +50,7 @@ struct part {
 /* A commit of the history. */
 struct op {
     enum op_kind kind;
-    struct part parts[PARTS_MAX];
+    struct history_part parts[PARTS_MAX];
     int part_count;
     int key; /* OP_PUT */
     uint64_t value;
@@ -89,7 +89,7 @@ struct ghosts {
     size_t count;
 };
 
-struct totals {
+struct history_totals {
     uint64_t operations, commits, reads, refused, full, kills, powers, closes, recovery_crashes;
     uint64_t failures_stopped, lost_commits, kept_unacked, duplicates_checked, back, raises, births,
         freed, flushes, larges_given_up;
@@ -120,12 +120,12 @@ struct storage_model {
     uint64_t seed;
     const char *label;    /* printed with an error; NULL: none */
     uint64_t sync_errors; /* number of failed syncs in earlier lives */
-    struct totals *totals;
+    struct history_totals *totals;
 };
 
 void fail(struct storage_model *model, const char *format, ...) PRINTF_LIKE(2, 3) NORETURN;
 /* Start a storage in an empty directory. `seed` also determines the operations. */
-void model_begin(struct storage_model *model, uint64_t seed, struct totals *totals);
+void model_begin(struct storage_model *model, uint64_t seed, struct history_totals *totals);
 /* Start a copy of the model on the disk that a power cut of `from` would leave (sim_cut), while
  * `from` continues. Call life_note and survivors_least before, and life_check afterwards. */
 void model_branch(struct storage_model *model, const struct storage_model *from,
@@ -169,7 +169,7 @@ void pending_drop_all(struct storage_model *model);
 struct state state_of(const struct storage_model *model, size_t count);
 bool state_matches(struct storage_model *model, const struct state *state);
 struct log *log_of(struct storage_model *model, int slot, int partition);
-const struct part *part_at(
+const struct history_part *part_at(
     const struct storage_model *model, size_t count, int slot, int partition, int64_t offset);
 /* Store which leader epochs clients may know at the end of the life. Call this function before
  * life_drop. */

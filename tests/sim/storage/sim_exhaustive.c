@@ -68,7 +68,7 @@ struct search {
     uint64_t asked, workloads, points, wide, states, verified;
     uint32_t widest;
     struct set seen;
-    struct totals totals;
+    struct history_totals totals;
     double until_s; /* 0: no limit */
 };
 

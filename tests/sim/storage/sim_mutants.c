@@ -109,7 +109,7 @@ struct range {
 
 static void child(int rule, const struct range *range)
 {
-    struct totals totals = { 0 };
+    struct history_totals totals = { 0 };
     struct compaction_totals compaction = { 0 };
     struct campaign campaign = { .operations = OPERATIONS };
     fallen = rule;

@@ -19,7 +19,7 @@
 
 struct simulation {
     enum lie lie;
-    struct totals totals;
+    struct history_totals totals;
 };
 
 static bool option(void *context, const char *argument)

@@ -59,7 +59,7 @@ bool connections_are_usable(const struct connections *connections)
 void connections_done(struct connections *connections)
 {
     for (struct list *node; connections->rk && (node = list_pop(&connections->all));) {
-        struct connection *connection = list_entry(node, struct connection, node);
+        struct own_connection *connection = list_entry(node, struct own_connection, node);
         connection_close(connection);
         mem_free(connection->host);
         mem_free(connection);
@@ -68,14 +68,14 @@ void connections_done(struct connections *connections)
     mem_free(connections->polls);
 }
 
-struct connection *connections_at(struct connections *connections, struct bytes host, int port)
+struct own_connection *connections_at(struct connections *connections, struct bytes host, int port)
 {
     list_foreach (node, &connections->all) {
-        struct connection *known = list_entry(node, struct connection, node);
+        struct own_connection *known = list_entry(node, struct own_connection, node);
         if (known->port == port && bytes_equal_text(host, known->host))
             return known;
     }
-    struct connection *connection = mem_zalloc(1, sizeof(*connection));
+    struct own_connection *connection = mem_zalloc(1, sizeof(*connection));
     connection->host = mem_printf("%.*s", (int)host.len, (const char *)host.data);
     connection->port = port;
     list_append(&connections->all, &connection->node);
@@ -93,7 +93,7 @@ static int32_t leader_id(const struct rd_kafka_metadata_topic *topic, int32_t pa
     return -1;
 }
 
-struct connection *connections_leader(
+struct own_connection *connections_leader(
     struct connections *connections, const struct rd_kafka_metadata *metadata, int32_t partition)
 {
     int32_t id = leader_id(&metadata->topics[0], partition);
@@ -111,7 +111,7 @@ bool connections_poll(struct connections *connections, int wake_fd, int64_t unti
     mem_grow(connections->polls, &connections->poll_capacity, 1);
     connections->polls[count++] = (struct pollfd){ .fd = wake_fd, .events = POLLIN };
     list_foreach (node, &connections->all) {
-        const struct connection *one = list_entry(node, struct connection, node);
+        const struct own_connection *one = list_entry(node, struct own_connection, node);
         mem_grow(connections->polls, &connections->poll_capacity, count + 1);
         connections->polls[count++] = (struct pollfd){ .fd = one->call ? one->link.fd : -1,
             .events = link_is_sending(&one->link) ? POLLOUT : POLLIN };
@@ -120,13 +120,13 @@ bool connections_poll(struct connections *connections, int wake_fd, int64_t unti
     int64_t ms = until_ns > now ? (until_ns - now - 1) / CLOCK_NS_PER_MS + 1 : 0;
     (void)poll(connections->polls, count, (int)int64_min(ms, INT32_MAX)); /* EINTR: no events */
     list_foreach (node, &connections->all)
-        list_entry(node, struct connection, node)->ready = connections->polls[next++].revents;
+        list_entry(node, struct own_connection, node)->ready = connections->polls[next++].revents;
     return connections->polls[0].revents;
 }
 
 /* ---- one connection -------------------------------------------------------------------------- */
 
-void connection_close(struct connection *connection)
+void connection_close(struct own_connection *connection)
 {
     connection->call = CONNECTION_IDLE;
     connection->ready = false;
@@ -135,15 +135,15 @@ void connection_close(struct connection *connection)
 }
 
 /* Close a connection, and return `error`. If it has never worked, try the next address later. */
-static rd_kafka_resp_err_t fail(struct connection *connection, rd_kafka_resp_err_t error)
+static rd_kafka_resp_err_t fail(struct own_connection *connection, rd_kafka_resp_err_t error)
 {
     connection->address += connection->call != CONNECTION_REQUEST;
     connection_close(connection);
     return error;
 }
 
-rd_kafka_resp_err_t connection_send(struct connections *connections, struct connection *connection,
-    enum api_key key, const void *request)
+rd_kafka_resp_err_t connection_send(struct connections *connections,
+    struct own_connection *connection, enum api_key key, const void *request)
 {
     struct out *out = &connection->request;
     CHECK(connection->link.open && !connection->call);
@@ -157,7 +157,8 @@ rd_kafka_resp_err_t connection_send(struct connections *connections, struct conn
                                         : RD_KAFKA_RESP_ERR_NO_ERROR;
 }
 
-rd_kafka_resp_err_t connection_open(struct connections *connections, struct connection *connection)
+rd_kafka_resp_err_t connection_open(
+    struct connections *connections, struct own_connection *connection)
 {
     const struct addrinfo hints = {
         .ai_family = connections->family, .ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV
@@ -209,8 +210,8 @@ static bool has_apis(
     return true;
 }
 
-rd_kafka_resp_err_t connection_receive(
-    struct connections *connections, struct connection *connection, int32_t wait_ms, void *response)
+rd_kafka_resp_err_t connection_receive(struct connections *connections,
+    struct own_connection *connection, int32_t wait_ms, void *response)
 {
     struct api_versions_response versions;
     struct bytes frame;

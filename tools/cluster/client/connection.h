@@ -17,7 +17,7 @@ enum { CONNECTION_TEXT_SIZE = 256 };
 
 enum connection_call { CONNECTION_IDLE, CONNECTION_VERSIONS, CONNECTION_REQUEST };
 
-struct connection {
+struct own_connection {
     struct list node;
     char *host;
     int port;
@@ -57,9 +57,9 @@ const char *connections_property(
 int32_t connections_number(const struct connections *connections, const char *key);
 
 /* Return the connection to an address. A new one is added, but not opened. */
-struct connection *connections_at(struct connections *connections, struct bytes host, int port);
+struct own_connection *connections_at(struct connections *connections, struct bytes host, int port);
 /* Return the connection to the leader of a partition of the one topic in `metadata`, or NULL. */
-struct connection *connections_leader(
+struct own_connection *connections_leader(
     struct connections *connections, const struct rd_kafka_metadata *metadata, int32_t partition);
 /* Wait until a connection with a request has an event, `wake_fd` is readable (-1: none), or
  * `until_ns`. Returns whether `wake_fd` is readable. */
@@ -67,16 +67,16 @@ bool connections_poll(struct connections *connections, int wake_fd, int64_t unti
 
 /* Start to connect, and ask for the versions. */
 rd_kafka_resp_err_t connection_open(
-    struct connections *connections, struct connection *connection) MUST_CHECK;
+    struct connections *connections, struct own_connection *connection) MUST_CHECK;
 /* Send a request on an open, idle connection. */
-rd_kafka_resp_err_t connection_send(struct connections *connections, struct connection *connection,
-    enum api_key key, const void *request) MUST_CHECK;
+rd_kafka_resp_err_t connection_send(struct connections *connections,
+    struct own_connection *connection, enum api_key key, const void *request) MUST_CHECK;
 /* Continue the call of a connection after connections_poll. `wait_ms` is the time for which the
  * request lets the broker wait. After a CONNECTION_REQUEST, `response` is valid until the next
  * call. Returns RD_KAFKA_RESP_ERR__IN_PROGRESS if the call has not ended, and
  * RD_KAFKA_RESP_ERR__UNSUPPORTED_FEATURE if the broker is too old. */
 rd_kafka_resp_err_t connection_receive(struct connections *connections,
-    struct connection *connection, int32_t wait_ms, void *response) MUST_CHECK;
-void connection_close(struct connection *connection);
+    struct own_connection *connection, int32_t wait_ms, void *response) MUST_CHECK;
+void connection_close(struct own_connection *connection);
 
 #endif

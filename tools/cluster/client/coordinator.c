@@ -36,8 +36,8 @@ struct call {
 
 /* ---- one try --------------------------------------------------------------------------------- */
 
-static rd_kafka_resp_err_t await_response(
-    struct own_producer *producer, struct connection *broker, int64_t end_ns, union response *ret)
+static rd_kafka_resp_err_t await_response(struct own_producer *producer,
+    struct own_connection *broker, int64_t end_ns, union response *ret)
 {
     for (;;) {
         (void)connections_poll(&producer->brokers, -1,
@@ -54,7 +54,7 @@ static rd_kafka_resp_err_t await_response(
 
 /* Connect if necessary, send the request, and wait for the response. */
 static rd_kafka_resp_err_t exchange(
-    struct own_producer *producer, struct connection *broker, int64_t end_ns, struct call *call)
+    struct own_producer *producer, struct own_connection *broker, int64_t end_ns, struct call *call)
 {
     rd_kafka_resp_err_t error = RD_KAFKA_RESP_ERR_NO_ERROR;
     if (!broker->link.open) {
@@ -71,7 +71,7 @@ static rd_kafka_resp_err_t exchange(
 
 /* Ask a broker, each time another one, for the coordinator of the transactions or of the group. */
 static rd_kafka_resp_err_t find_coordinator(
-    struct own_producer *producer, bool of_group, int64_t end_ns, struct connection **ret)
+    struct own_producer *producer, bool of_group, int64_t end_ns, struct own_connection **ret)
 {
     const struct job_processor *processor = producer->attempt->processor;
     const struct find_coordinator_request request = {
@@ -80,7 +80,7 @@ static rd_kafka_resp_err_t find_coordinator(
     };
     struct call call = { .key = API_FIND_COORDINATOR, .request = &request };
     const struct rd_kafka_metadata *metadata;
-    struct connection *asked = NULL;
+    struct own_connection *asked = NULL;
     rd_kafka_resp_err_t error =
         client_metadata(producer->brokers.rk, processor->checkpoints, WORKER_CALL_MS, &metadata);
     if (error)
@@ -144,7 +144,8 @@ static struct failure response_failure(const struct call *call)
 static struct failure try_call(struct own_producer *producer, int64_t end_ns, struct call *call)
 {
     bool of_group = call->key == API_TXN_OFFSET_COMMIT;
-    struct connection **broker = of_group ? &producer->group_coordinator : &producer->coordinator;
+    struct own_connection **broker =
+        of_group ? &producer->group_coordinator : &producer->coordinator;
     struct failure failure = { 0 };
     if (!*broker)
         failure.error = find_coordinator(producer, of_group, end_ns, broker);

@@ -12,7 +12,7 @@ enum { READ_COMMITTED = 1, PAUSE_MAX_MS = 1000 };
 /* ---- requests -------------------------------------------------------------------------------- */
 
 static struct fetcher_partition *find_asked(const struct fetcher *fetcher,
-    const struct connection *broker, struct bytes topic, int32_t index)
+    const struct own_connection *broker, struct bytes topic, int32_t index)
 {
     list_foreach (node, &fetcher->partitions) {
         struct fetcher_partition *partition = list_entry(node, struct fetcher_partition, node);
@@ -40,7 +40,7 @@ static void add_partition(const struct fetcher *fetcher, struct fetch_request *r
     partition->asked = true;
 }
 
-rd_kafka_resp_err_t fetch_send(struct fetcher *fetcher, struct connection *broker)
+rd_kafka_resp_err_t fetch_send(struct fetcher *fetcher, struct own_connection *broker)
 {
     const struct fetcher_settings *settings = &fetcher->settings;
     struct fetch_request request;
@@ -132,8 +132,8 @@ static void apply_partition(struct fetcher *fetcher, struct fetcher_partition *p
     }
 }
 
-void fetch_apply(
-    struct fetcher *fetcher, const struct connection *broker, const struct fetch_response *response)
+void fetch_apply(struct fetcher *fetcher, const struct own_connection *broker,
+    const struct fetch_response *response)
 {
     list_foreach (node, &fetcher->partitions) {
         struct fetcher_partition *partition = list_entry(node, struct fetcher_partition, node);

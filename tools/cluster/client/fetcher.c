@@ -44,7 +44,7 @@ void fetcher_done(struct fetcher *fetcher)
 /* Forget the request of a closed connection. With an error, the partitions of the broker look for
  * their leader again. */
 static void disconnected(
-    struct fetcher *fetcher, const struct connection *broker, rd_kafka_resp_err_t error)
+    struct fetcher *fetcher, const struct own_connection *broker, rd_kafka_resp_err_t error)
 {
     list_foreach (node, &fetcher->partitions) {
         struct fetcher_partition *partition = list_entry(node, struct fetcher_partition, node);
@@ -77,7 +77,7 @@ void fetcher_remove(struct fetcher *fetcher, struct fetcher_partition *partition
 
 /* ---- requests -------------------------------------------------------------------------------- */
 
-static void send_request(struct fetcher *fetcher, struct connection *broker)
+static void send_request(struct fetcher *fetcher, struct own_connection *broker)
 {
     rd_kafka_resp_err_t error = broker->link.open ? fetch_send(fetcher, broker)
                                                   : connection_open(&fetcher->brokers, broker);
@@ -91,7 +91,7 @@ int64_t fetcher_send(struct fetcher *fetcher)
     leaders_find(fetcher, now);
     list_foreach (node, &fetcher->partitions) {
         struct fetcher_partition *partition = list_entry(node, struct fetcher_partition, node);
-        struct connection *leader = partition->leader;
+        struct own_connection *leader = partition->leader;
         if (!fetch_is_wanted(partition) || (leader && leader->call))
             continue;
         if (leader && now >= partition->due_ns)
@@ -105,7 +105,7 @@ int64_t fetcher_send(struct fetcher *fetcher)
 /* ---- responses ------------------------------------------------------------------------------- */
 
 /* Notice a broker that does not answer. */
-static void check_time(struct fetcher *fetcher, const struct connection *broker)
+static void check_time(struct fetcher *fetcher, const struct own_connection *broker)
 {
     if (job_now_ns() < clock_after_ms(broker->sent_ns, fetcher->settings.wait_ms + LATE_MS))
         return;
@@ -119,7 +119,7 @@ static void check_time(struct fetcher *fetcher, const struct connection *broker)
 }
 
 /* Continue the request of a connection. Returns whether it has ended. */
-static bool receive_response(struct fetcher *fetcher, struct connection *broker)
+static bool receive_response(struct fetcher *fetcher, struct own_connection *broker)
 {
     struct fetch_response response;
     bool fetches = broker->call == CONNECTION_REQUEST, silent = !broker->ready;
@@ -142,7 +142,7 @@ bool fetcher_receive(struct fetcher *fetcher, int wake_fd, int64_t until_ns)
     for (;;) {
         bool woken = connections_poll(&fetcher->brokers, wake_fd, until_ns), ended = false;
         list_foreach (node, &fetcher->brokers.all) {
-            struct connection *broker = list_entry(node, struct connection, node);
+            struct own_connection *broker = list_entry(node, struct own_connection, node);
             ended |= broker->call && receive_response(fetcher, broker);
         }
         if (ended || woken || job_now_ns() >= until_ns)

@@ -38,12 +38,12 @@ struct fetcher_partition {
 
     /* ---- private ---- */
     struct list node;
-    struct connection *leader; /* NULL: not known */
-    bool asked;                /* it is in the leader's request */
-    int64_t due_ns;            /* when it needs a request, or a search for its leader */
-    int64_t pause_ms;          /* before the last retry */
-    int64_t answered_ns;       /* when its last answered request was sent */
-    int64_t checked_ns;        /* when its leader was last asked for */
+    struct own_connection *leader; /* NULL: not known */
+    bool asked;                    /* it is in the leader's request */
+    int64_t due_ns;                /* when it needs a request, or a search for its leader */
+    int64_t pause_ms;              /* before the last retry */
+    int64_t answered_ns;           /* when its last answered request was sent */
+    int64_t checked_ns;            /* when its leader was last asked for */
 };
 
 struct fetcher {
@@ -79,9 +79,9 @@ static inline bool fetch_is_wanted(const struct fetcher_partition *partition)
     return !partition->batches && !partition->error && !partition->unsupported;
 }
 /* Send a request for the wanted partitions of a broker, and set their `asked`. */
-rd_kafka_resp_err_t fetch_send(struct fetcher *fetcher, struct connection *broker) MUST_CHECK;
+rd_kafka_resp_err_t fetch_send(struct fetcher *fetcher, struct own_connection *broker) MUST_CHECK;
 /* Pass a response to the partitions that were asked for. */
-void fetch_apply(struct fetcher *fetcher, const struct connection *broker,
+void fetch_apply(struct fetcher *fetcher, const struct own_connection *broker,
     const struct fetch_response *response);
 /* End the fetching of a partition, or let it look for its leader again if the error can pass. */
 void fetch_failed(

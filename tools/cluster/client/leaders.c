@@ -13,7 +13,7 @@ static void update_topic(struct fetcher *fetcher, const char *topic)
         struct fetcher_partition *partition = list_entry(node, struct fetcher_partition, node);
         if (strcmp(partition->topic, topic) != 0)
             continue;
-        struct connection *leader =
+        struct own_connection *leader =
             error ? NULL : connections_leader(&fetcher->brokers, metadata, partition->index);
         partition->checked_ns = job_now_ns();
         if (leader && leader != partition->leader) {

@@ -129,7 +129,7 @@ static int own_commit(struct attempt *attempt, rd_kafka_topic_partition_list_t *
     return r ? r : coordinator_commit(attempt->own_producer);
 }
 
-const struct producer_table own_producer_table = {
+const struct producer_ops own_producer_table = {
     .connect = own_connect,
     .disconnect = own_disconnect,
     .send = own_send,

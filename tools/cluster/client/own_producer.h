@@ -20,7 +20,7 @@ struct own_partition {
     int32_t index;
     struct outbox outbox;
     struct attempt_changelog *changelog; /* gets the offsets; may be NULL */
-    struct connection *leader;           /* NULL: not known */
+    struct own_connection *leader;       /* NULL: not known */
     bool enrolled;                       /* the coordinator counts it to the open transaction */
     bool asked;                          /* its first batch is in the leader's request */
 };
@@ -28,8 +28,8 @@ struct own_partition {
 struct own_producer {
     struct attempt *attempt;
     struct connections brokers;
-    struct connection *coordinator, *group_coordinator; /* NULL: not known */
-    unsigned searches;                                  /* for a coordinator */
+    struct own_connection *coordinator, *group_coordinator; /* NULL: not known */
+    unsigned searches;                                      /* for a coordinator */
     char *transactional_id;
     int32_t transaction_timeout_ms;
     struct outbox_format format;

@@ -39,7 +39,7 @@ static void partition_failed(
 }
 
 static void broker_failed(
-    struct delivery *delivery, const struct connection *broker, rd_kafka_resp_err_t error)
+    struct delivery *delivery, const struct own_connection *broker, rd_kafka_resp_err_t error)
 {
     for (size_t i = 0; i < delivery->producer->partition_count; i++) {
         struct own_partition *partition = &delivery->producer->partitions[i];
@@ -64,7 +64,7 @@ static size_t update_topic(struct delivery *delivery, size_t first)
         struct own_partition *partition = &producer->partitions[i];
         if (!outbox_has_batch(&partition->outbox))
             continue;
-        struct connection *leader =
+        struct own_connection *leader =
             error ? NULL : connections_leader(&producer->brokers, metadata, partition->index);
         if (leader && leader != partition->leader) {
             partition->leader = leader;
@@ -102,7 +102,8 @@ static void find_leaders(struct delivery *delivery)
 /* ---- requests and responses ------------------------------------------------------------------ */
 
 /* Send the first batch of the partitions of a leader. */
-static rd_kafka_resp_err_t send_request(struct own_producer *producer, struct connection *leader)
+static rd_kafka_resp_err_t send_request(
+    struct own_producer *producer, struct own_connection *leader)
 {
     struct produce_request_topic_produce_data *topics =
         mem_zalloc(producer->attempt->processor->target_count + 1, sizeof(*topics));
@@ -144,7 +145,7 @@ static bool send_requests(struct delivery *delivery)
     struct own_producer *producer = delivery->producer;
     bool found = false;
     for (size_t i = 0; !delivery->status && i < producer->partition_count; i++) {
-        struct connection *leader = producer->partitions[i].leader;
+        struct own_connection *leader = producer->partitions[i].leader;
         if (!outbox_has_batch(&producer->partitions[i].outbox))
             continue;
         found = true;
@@ -174,7 +175,7 @@ static void apply_partition(struct delivery *delivery, struct own_partition *par
     delivery->late_ns = clock_after_ms(job_now_ns(), LATE_MS);
 }
 
-static void apply_topic(struct delivery *delivery, const struct connection *broker,
+static void apply_topic(struct delivery *delivery, const struct own_connection *broker,
     const struct produce_response_topic_produce_response *topic)
 {
     struct own_producer *producer = delivery->producer;
@@ -191,7 +192,7 @@ static void apply_topic(struct delivery *delivery, const struct connection *brok
     }
 }
 
-static void receive_response(struct delivery *delivery, struct connection *broker)
+static void receive_response(struct delivery *delivery, struct own_connection *broker)
 {
     struct own_producer *producer = delivery->producer;
     struct produce_response response = { 0 };
@@ -220,13 +221,13 @@ int produce_all(struct own_producer *producer)
         (void)connections_poll(&producer->brokers, -1,
             delivery.search_ns > now ? int64_min(delivery.search_ns, until_ns) : until_ns);
         list_foreach (node, &producer->brokers.all) {
-            struct connection *broker = list_entry(node, struct connection, node);
+            struct own_connection *broker = list_entry(node, struct own_connection, node);
             if (broker->call)
                 receive_response(&delivery, broker);
         }
     }
     list_foreach (node, &producer->brokers.all) { /* such as a former leader that hangs */
-        struct connection *broker = list_entry(node, struct connection, node);
+        struct own_connection *broker = list_entry(node, struct own_connection, node);
         if (broker->call)
             connection_close(broker);
     }

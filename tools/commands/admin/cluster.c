@@ -107,7 +107,7 @@ static int find_level(struct session *session, const struct rd_kafka_metadata *m
 static int find_status(const struct cluster_settings *settings, struct cluster_state *state)
 {
     char *path = control_socket_path(settings->socket);
-    struct control control = { .socket = path, .timeout_s = CONTROL_TIMEOUT_S };
+    struct control_socket control = { .socket = path, .timeout_s = CONTROL_TIMEOUT_S };
 
     int code = control_request(&control, "GET", "/v1/status", NULL, &state->status);
     if (code)

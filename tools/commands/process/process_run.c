@@ -164,7 +164,8 @@ static int begin_run(struct run *run)
 static int poll_state(struct run *run, int waited_ms, enum run_state *ret)
 {
     char *socket = control_socket_path(run->settings->process.socket);
-    struct control control = { .socket = socket, .timeout_s = run->settings->process.timeout_s };
+    struct control_socket control = { .socket = socket,
+        .timeout_s = run->settings->process.timeout_s };
     json_t *response;
     int code = control_request(&control, "GET", "/v1/processors", NULL, &response);
 

@@ -81,7 +81,7 @@ static bool wait_for_broker(void *context, int fd)
 /* End a query whose next page is not wanted. */
 static void cancel(const struct broker_backend *broker, const char *path)
 {
-    struct control control = { .socket = broker->socket, .timeout_s = 10 };
+    struct control_socket control = { .socket = broker->socket, .timeout_s = 10 };
     struct out ignored = { 0 };
     (void)!control_request_text(&control, "DELETE", path, NULL, &ignored);
     out_done(&ignored);
@@ -92,7 +92,7 @@ static int print_pages(
     struct broker_backend *broker, struct out *response, struct sql_printer *printer)
 {
     struct interrupt *interrupt = broker->backend.interrupt;
-    struct control control = {
+    struct control_socket control = {
         .socket = broker->socket, .wait = wait_for_broker, .context = interrupt
     };
     struct page page;
@@ -133,7 +133,7 @@ static int execute(
 {
     struct broker_backend *broker = container_of(backend, struct broker_backend, backend);
     const struct sql_settings *settings = backend->settings;
-    struct control control = {
+    struct control_socket control = {
         .socket = broker->socket, .wait = wait_for_broker, .context = backend->interrupt
     };
     struct out response = { 0 };

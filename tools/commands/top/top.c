@@ -44,7 +44,7 @@ static int request_metrics(
     const struct top_settings *settings, json_t **ret, char error[CONTROL_ERROR_SIZE])
 {
     char *socket = control_socket_path(settings->process.socket);
-    struct control control = { .socket = socket, .timeout_s = settings->process.timeout_s };
+    struct control_socket control = { .socket = socket, .timeout_s = settings->process.timeout_s };
     int code = control_request(&control, "GET", "/v1/metrics", NULL, ret);
     memcpy(error, control.error, CONTROL_ERROR_SIZE);
     mem_free(socket);

@@ -24,7 +24,7 @@ enum {
 
 struct follow {
     struct http *http;
-    struct reader *reader;
+    struct console_reader *reader;
     rd_kafka_topic_t *topic;
     rd_kafka_queue_t *queue;
     struct bytes key, value; /* text that key and value must contain; null: anything */

@@ -115,7 +115,7 @@ static void describe(
 
 void group_describe(struct console *console, struct http *http, const char *name)
 {
-    struct reader *reader = reader_take(&console->readers, false);
+    struct console_reader *reader = reader_take(&console->readers, false);
     struct lag_cluster lags;
 
     if (!reader) {

@@ -112,7 +112,7 @@ static void update_committed(struct known_group *group, struct lag_cluster *lags
 }
 
 /* Update the lags of the groups, as many as there is time for. */
-static rd_kafka_resp_err_t update_lags(struct groups *groups, struct reader *reader,
+static rd_kafka_resp_err_t update_lags(struct groups *groups, struct console_reader *reader,
     const rd_kafka_ConsumerGroupDescription_t **descriptions)
 {
     int64_t end_ms = session_now_ms() + LAGS_MS;
@@ -168,7 +168,7 @@ static void write_list(struct groups *groups, const rd_kafka_ConsumerGroupListin
 
 /* Describe the groups of the listing. `ret` gets a description for each, or NULL; they belong to
  * the event that the function returns, which may be NULL. */
-static rd_kafka_event_t *describe(struct groups *groups, struct reader *reader,
+static rd_kafka_event_t *describe(struct groups *groups, struct console_reader *reader,
     rd_kafka_queue_t *queue, const rd_kafka_ConsumerGroupDescription_t **ret)
 {
     const char **names = mem_zalloc(groups->count + 1, sizeof(char *));
@@ -200,8 +200,8 @@ static int by_group_id(const void *a, const void *b)
 }
 
 /* Make the list from the response to ListConsumerGroups. */
-static rd_kafka_resp_err_t read_listing(
-    struct groups *groups, struct reader *reader, rd_kafka_event_t *event, rd_kafka_queue_t *queue)
+static rd_kafka_resp_err_t read_listing(struct groups *groups, struct console_reader *reader,
+    rd_kafka_event_t *event, rd_kafka_queue_t *queue)
 {
     const rd_kafka_ListConsumerGroups_result_t *result =
         rd_kafka_event_ListConsumerGroups_result(event);
@@ -234,7 +234,7 @@ static rd_kafka_resp_err_t read_listing(
 
 static rd_kafka_resp_err_t make_list(struct groups *groups)
 {
-    struct reader *reader = reader_take(groups->readers, false);
+    struct console_reader *reader = reader_take(groups->readers, false);
 
     if (!reader)
         return RD_KAFKA_RESP_ERR__FAIL;

@@ -62,14 +62,14 @@ static int open_producer(struct cluster *cluster, struct session *session)
     return code;
 }
 
-void producer_open(struct producer *producer, struct cluster *cluster)
+void producer_open(struct console_producer *producer, struct cluster *cluster)
 {
-    *producer = (struct producer){ .cluster = cluster };
+    *producer = (struct console_producer){ .cluster = cluster };
     (void)pthread_mutex_init(&producer->mutex, NULL);
 }
 
 /* Return the producer, or NULL if it cannot be created. */
-static rd_kafka_t *producer_get(struct producer *producer)
+static rd_kafka_t *producer_get(struct console_producer *producer)
 {
     (void)pthread_mutex_lock(&producer->mutex);
     if (!producer->session.rk && open_producer(producer->cluster, &producer->session))

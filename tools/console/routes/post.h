@@ -6,13 +6,13 @@
 
 struct console;
 
-struct producer {
+struct console_producer {
     struct cluster *cluster;
     pthread_mutex_t mutex;  /* held while the client is created */
     struct session session; /* not open before the first record */
 };
 
-void producer_open(struct producer *producer, struct cluster *cluster);
+void producer_open(struct console_producer *producer, struct cluster *cluster);
 
 /* POST /api/records */
 void post_record(struct console *console, struct http *http, const char *name);

@@ -8,7 +8,7 @@
 #include "tools/console/console.h"
 #include "tools/console/routes/status.h"
 
-void processors_open(struct processors *processors)
+void processors_open(struct console_processors *processors)
 {
     history_open(&processors->records);
 }

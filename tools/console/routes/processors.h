@@ -7,11 +7,11 @@
 
 struct console;
 
-struct processors {
+struct console_processors {
     struct history records; /* how many records each processor has read */
 };
 
-void processors_open(struct processors *processors);
+void processors_open(struct console_processors *processors);
 /* Take a sample for the rates, if a Millrace broker answers. */
 void processors_refresh(struct console *console);
 

@@ -37,7 +37,7 @@ struct search {
     int64_t scanned; /* number of records that were read */
     /* the rest is for search.c */
     struct readers *readers;
-    struct reader *reader;
+    struct console_reader *reader;
     rd_kafka_topic_t *handle;
     rd_kafka_queue_t *queue;
     size_t reading;       /* number of partitions that are being read */

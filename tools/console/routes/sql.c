@@ -92,8 +92,8 @@ static void respond(struct http *http, int status, const struct out *json)
 
 /* Send a request to the broker, and respond with its response. `keys`, a JSON array or empty, is
  * added to it. The broker ends the query if the page closes the connection before. */
-static void pass(struct http *http, struct control *control, const char *method, const char *path,
-    json_t *body, const struct out *keys)
+static void pass(struct http *http, struct control_socket *control, const char *method,
+    const char *path, json_t *body, const struct out *keys)
 {
     struct out response = { 0 }, json = { 0 };
     int code = control_request_text(control, method, path, body, &response);
@@ -124,7 +124,7 @@ static bool wait_for_broker(void *context, int fd)
 static void request_rows(struct console *console, struct http *http, const char *path,
     const json_t *request, struct bytes statement, const struct out *keys)
 {
-    struct control control = {
+    struct control_socket control = {
         .socket = console->socket, .wait = wait_for_broker, .context = http
     };
     json_t *body = json_pack("{s:b}", "text", 1);
@@ -232,7 +232,7 @@ void console_sql_end(struct console *console, struct http *http, const char *nam
 {
     if (!reaches_queries(console, http))
         return;
-    struct control control = {
+    struct control_socket control = {
         .socket = console->socket, .wait = wait_for_broker, .context = http
     };
     char *path = control_path("/v1/sql/", name, "");

@@ -19,7 +19,7 @@ enum { CONTROL_TIMEOUT_S = 5 };
 
 static json_t *control_get(struct console *console, const char *path)
 {
-    struct control control = { .socket = console->socket, .timeout_s = CONTROL_TIMEOUT_S };
+    struct control_socket control = { .socket = console->socket, .timeout_s = CONTROL_TIMEOUT_S };
     json_t *response = NULL;
 
     return control_request(&control, "GET", path, NULL, &response) == EXIT_DONE ? response : NULL;

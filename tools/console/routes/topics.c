@@ -12,9 +12,9 @@
 
 enum { LIST_VALID_MS = 2000 };
 
-void topics_open(struct topics *topics, struct console *console)
+void topics_open(struct console_topics *topics, struct console *console)
 {
-    *topics = (struct topics){ .console = console, .cluster = &console->cluster };
+    *topics = (struct console_topics){ .console = console, .cluster = &console->cluster };
     (void)pthread_mutex_init(&topics->mutex, NULL);
     history_open(&topics->ends);
 }
@@ -105,8 +105,8 @@ static void write_topic(struct out *out, const struct rd_kafka_metadata_topic *t
 }
 
 /* Write the list, after a sample of all end offsets for the rates. */
-static void write_list(
-    struct topics *topics, const struct rd_kafka_metadata *metadata, const struct ranges *ranges)
+static void write_list(struct console_topics *topics, const struct rd_kafka_metadata *metadata,
+    const struct ranges *ranges)
 {
     size_t at = 0, count = (size_t)metadata->topic_cnt;
     struct history_entry *entries = mem_zalloc(count + 1, sizeof(*entries));
@@ -133,7 +133,7 @@ static void write_list(
     mem_free(records);
 }
 
-static rd_kafka_resp_err_t make_list(struct topics *topics)
+static rd_kafka_resp_err_t make_list(struct console_topics *topics)
 {
     const struct rd_kafka_metadata *metadata;
     struct ranges ranges;
@@ -153,7 +153,7 @@ static rd_kafka_resp_err_t make_list(struct topics *topics)
 /* Make the list again if it is not new. Also keeps an error for a short time, or else all requests
  * that wait for the mutex would wait for the brokers, one after the other. The mutex must be
  * locked. */
-static rd_kafka_resp_err_t refresh(struct topics *topics)
+static rd_kafka_resp_err_t refresh(struct console_topics *topics)
 {
     bool is_new = topics->made_ms && session_now_ms() - topics->made_ms <= LIST_VALID_MS;
 
@@ -164,7 +164,7 @@ static rd_kafka_resp_err_t refresh(struct topics *topics)
     return topics->error;
 }
 
-rd_kafka_resp_err_t topics_refresh(struct topics *topics)
+rd_kafka_resp_err_t topics_refresh(struct console_topics *topics)
 {
     (void)pthread_mutex_lock(&topics->mutex);
     rd_kafka_resp_err_t error = refresh(topics);
@@ -174,7 +174,7 @@ rd_kafka_resp_err_t topics_refresh(struct topics *topics)
 
 void topics_list(struct console *console, struct http *http, const char *name)
 {
-    struct topics *topics = &console->topics;
+    struct console_topics *topics = &console->topics;
     struct out copy = { 0 };
 
     (void)pthread_mutex_lock(&topics->mutex);

@@ -10,7 +10,7 @@
 struct console;
 
 /* The last response to GET /api/topics, which is sent again for a short time. */
-struct topics {
+struct console_topics {
     struct console *console;
     struct cluster *cluster;
     pthread_mutex_t mutex; /* held while the list is made, so that it is made once for all */
@@ -20,10 +20,10 @@ struct topics {
     struct history ends;       /* the sum of the end offsets of each topic */
 };
 
-void topics_open(struct topics *topics, struct console *console);
+void topics_open(struct console_topics *topics, struct console *console);
 
 /* Make the list again if it is not new. */
-rd_kafka_resp_err_t topics_refresh(struct topics *topics) MUST_CHECK;
+rd_kafka_resp_err_t topics_refresh(struct console_topics *topics) MUST_CHECK;
 
 /* GET /api/topics */
 void topics_list(struct console *console, struct http *http, const char *name);

@@ -13,7 +13,7 @@
 static void say_join(
     void *context, struct group *group, void *token, const struct classic_join_response *response)
 {
-    struct world *w = context;
+    struct group_world *w = context;
     (void)group;
     out_printf(&w->said, "%lld: %s joined: ", (long long)(w->now / MS), (const char *)token);
     if (response->error)
@@ -38,7 +38,7 @@ static void say_join(
 static void say_sync(
     void *context, struct group *group, void *token, const struct classic_sync_response *response)
 {
-    struct world *w = context;
+    struct group_world *w = context;
     (void)group;
     out_printf(&w->said, "%lld: %s synced: ", (long long)(w->now / MS), (const char *)token);
     if (response->error)
@@ -50,7 +50,7 @@ static void say_sync(
 
 static int16_t say_persist(void *context, struct group *base)
 {
-    struct world *w = context;
+    struct group_world *w = context;
     const struct classic_group *group = classic_group_of(base);
     out_printf(&w->said, "%lld: kept: %s, generation %d\n", (long long)(w->now / MS),
         classic_state_name(group->state), group->generation);
@@ -65,16 +65,16 @@ static void no_schedule(void *context, struct group *group)
 
 static void next_id(void *context, struct bytes prefix, char *to, size_t size)
 {
-    struct world *w = context;
+    struct group_world *w = context;
     (void)snprintf(to, size, "%.*s-%d", (int)prefix.len, (const char *)prefix.data, ++w->ids);
 }
 
-void world_init(struct world *w, int64_t delay_ms)
+void world_init(struct group_world *w, int64_t delay_ms)
 {
-    *w = (struct world){ .limits = { .initial_delay_ns = delay_ms * MS,
-                             .session_min_ms = 6000,
-                             .session_max_ms = 1800000,
-                             .members_max = 100 } };
+    *w = (struct group_world){ .limits = { .initial_delay_ns = delay_ms * MS,
+                                   .session_min_ms = 6000,
+                                   .session_max_ms = 1800000,
+                                   .members_max = 100 } };
     w->owner = (struct group_owner){ .context = w,
         .persist = say_persist,
         .schedule = no_schedule,
@@ -84,14 +84,14 @@ void world_init(struct world *w, int64_t delay_ms)
     w->group = classic_group_create(bytes_text("g"), &w->owner, &w->limits, &w->callbacks);
 }
 
-void world_done(struct world *w)
+void world_done(struct group_world *w)
 {
     w->group->base.operations->destroy(&w->group->base);
     cr_assert_eq(w->owner.bytes, 0);
     out_done(&w->said);
 }
 
-void pass(struct world *w, int64_t ms)
+void pass(struct group_world *w, int64_t ms)
 {
     int64_t until = w->now + ms * MS;
     int64_t next;
@@ -103,14 +103,14 @@ void pass(struct world *w, int64_t ms)
     w->now = until;
 }
 
-void expect(struct world *w, const char *text)
+void expect(struct group_world *w, const char *text)
 {
     out_bytes(&w->said, "", 1);
     cr_assert_str_eq((char *)w->said.data, text);
     w->said.len = 0;
 }
 
-void join(struct world *w, struct who who)
+void join(struct group_world *w, struct who who)
 {
     struct classic_join_protocol protocols[3];
     size_t count = 0;
@@ -134,7 +134,7 @@ void join(struct world *w, struct who who)
     classic_group_check(&w->group->base);
 }
 
-void synced(struct world *w, const char *name, const char *id, int32_t generation,
+void synced(struct group_world *w, const char *name, const char *id, int32_t generation,
     const struct classic_assignment *assignments, size_t count)
 {
     struct classic_sync request = { .member_id = bytes_text(id),
@@ -145,7 +145,7 @@ void synced(struct world *w, const char *name, const char *id, int32_t generatio
     classic_group_check(&w->group->base);
 }
 
-const char *heartbeat(struct world *w, const char *id, int32_t generation)
+const char *heartbeat(struct group_world *w, const char *id, int32_t generation)
 {
     return error_name(w->group->base.operations->heartbeat(
         &w->group->base, bytes_text(id), (struct bytes){ 0 }, generation, w->now));

@@ -10,7 +10,7 @@
 
 #define MS INT64_C(1000000)
 
-struct world {
+struct group_world {
     struct classic_group *group;
     struct classic_limits limits;
     struct group_owner owner;
@@ -21,13 +21,13 @@ struct world {
     int16_t persist_error;
 };
 
-void world_init(struct world *w, int64_t delay_ms);
-void world_done(struct world *w);
+void world_init(struct group_world *w, int64_t delay_ms);
+void world_done(struct group_world *w);
 /* Advance the clock by `ms`. Each deadline in this time expires when the clock reaches it. */
-void pass(struct world *w, int64_t ms);
+void pass(struct group_world *w, int64_t ms);
 /* Compare `text` with the lines for all responses and persisted states since the last call. Fails
  * the test if they differ. */
-void expect(struct world *w, const char *text);
+void expect(struct group_world *w, const char *text);
 
 /* Return `text` as bytes, or null bytes if it is NULL. */
 static inline struct bytes maybe(const char *text)
@@ -47,10 +47,10 @@ struct who {
     bool hurried;         /* the rebalance timeout is 0 */
 };
 
-void join(struct world *w, struct who who);
+void join(struct group_world *w, struct who who);
 /* Send a SyncGroup request. `name` is the name of the client in the line for the response. */
-void synced(struct world *w, const char *name, const char *id, int32_t generation,
+void synced(struct group_world *w, const char *name, const char *id, int32_t generation,
     const struct classic_assignment *assignments, size_t count);
-const char *heartbeat(struct world *w, const char *id, int32_t generation);
+const char *heartbeat(struct group_world *w, const char *id, int32_t generation);
 
 #endif

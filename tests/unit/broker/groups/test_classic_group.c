@@ -15,7 +15,7 @@
 #define RANGE .protocols = { "range" }
 
 /* Create a stable group of two members; a is the leader. */
-static void stable_pair(struct world *w)
+static void stable_pair(struct group_world *w)
 {
     world_init(w, 0);
     join(w, (struct who){ "a", "", RANGE });
@@ -30,7 +30,7 @@ static void stable_pair(struct world *w)
 
 TEST(classic_group, members_that_join_within_the_initial_delay_share_one_generation)
 {
-    struct world w;
+    struct group_world w;
     world_init(&w, 3000);
     join(&w, (struct who){ "a", "", RANGE });
     pass(&w, 1000);
@@ -51,7 +51,7 @@ TEST(classic_group, members_that_join_within_the_initial_delay_share_one_generat
 
 TEST(classic_group, join_requires_a_member_id_from_v4)
 {
-    struct world w;
+    struct group_world w;
     world_init(&w, 0);
     join(&w, (struct who){ "a", "", RANGE, .version = 4 });
     expect(&w, "0: a joined: MEMBER_ID_REQUIRED, id a-1\n");
@@ -66,7 +66,7 @@ TEST(classic_group, join_requires_a_member_id_from_v4)
 
 TEST(classic_group, unused_member_id_expires)
 {
-    struct world w;
+    struct group_world w;
     world_init(&w, 0);
     join(&w, (struct who){ "a", "", RANGE, .version = 4 });
     pass(&w, 10000);
@@ -79,7 +79,7 @@ TEST(classic_group, unused_member_id_expires)
 
 TEST(classic_group, member_without_heartbeats_is_removed)
 {
-    struct world w;
+    struct group_world w;
     stable_pair(&w);
     pass(&w, 9000);
     cr_assert_str_eq(heartbeat(&w, "b-2", 1), "NONE");
@@ -95,7 +95,7 @@ TEST(classic_group, member_without_heartbeats_is_removed)
 
 TEST(classic_group, new_member_starts_a_rebalance)
 {
-    struct world w;
+    struct group_world w;
     stable_pair(&w);
     join(&w, (struct who){ "c", "", RANGE });
     cr_assert_str_eq(heartbeat(&w, "a-1", 1), "REBALANCE_IN_PROGRESS");
@@ -111,7 +111,7 @@ TEST(classic_group, new_member_starts_a_rebalance)
 
 TEST(classic_group, member_that_misses_the_rebalance_timeout_is_removed)
 {
-    struct world w;
+    struct group_world w;
     stable_pair(&w);
     join(&w, (struct who){ "c", "", RANGE });
     join(&w, (struct who){ "a", "a-1", RANGE });
@@ -127,7 +127,7 @@ TEST(classic_group, member_that_misses_the_rebalance_timeout_is_removed)
 
 TEST(classic_group, member_that_never_syncs_is_removed)
 {
-    struct world w;
+    struct group_world w;
     world_init(&w, 0);
     join(&w, (struct who){ "a", "", RANGE });
     join(&w, (struct who){ "b", "", RANGE });
@@ -144,13 +144,13 @@ TEST(classic_group, member_that_never_syncs_is_removed)
     world_done(&w);
 }
 
-static const char *leave(struct world *w, const char *id)
+static const char *leave(struct group_world *w, const char *id)
 {
     return error_name(w->group->base.operations->leave(
         &w->group->base, bytes_text(id), (struct bytes){ 0 }, w->now));
 }
 
-static void left(struct world *w)
+static void left(struct group_world *w)
 {
     w->group->base.operations->after_leave(&w->group->base, w->now);
     classic_group_check(&w->group->base);
@@ -158,7 +158,7 @@ static void left(struct world *w)
 
 TEST(classic_group, group_becomes_empty_when_the_last_member_leaves)
 {
-    struct world w;
+    struct group_world w;
     stable_pair(&w);
     cr_assert_str_eq(leave(&w, "a-1"), "NONE");
     left(&w);
@@ -174,7 +174,7 @@ TEST(classic_group, group_becomes_empty_when_the_last_member_leaves)
 
 TEST(classic_group, members_that_leave_together_cause_no_rebalance)
 {
-    struct world w;
+    struct group_world w;
     stable_pair(&w);
     join(&w, (struct who){ "b", "b-2", RANGE, .metadata = "new" });
     cr_assert_str_eq(leave(&w, "a-1"), "NONE");
@@ -187,7 +187,7 @@ TEST(classic_group, members_that_leave_together_cause_no_rebalance)
 
 TEST(classic_group, full_group_keeps_the_members_that_joined_first)
 {
-    struct world w;
+    struct group_world w;
     stable_pair(&w);
     w.limits.members_max = 2;
     join(&w, (struct who){ "c", "", RANGE });
@@ -207,7 +207,7 @@ TEST(classic_group, full_group_keeps_the_members_that_joined_first)
 
 TEST(classic_group, members_must_support_a_common_protocol)
 {
-    struct world w;
+    struct group_world w;
     world_init(&w, 0);
     join(&w, (struct who){ "a", "", .protocols = { "range", "roundrobin" } });
     join(&w, (struct who){ "b", "", .protocols = { "sticky" } });
@@ -222,7 +222,7 @@ TEST(classic_group, members_must_support_a_common_protocol)
 
 TEST(classic_group, static_member_restarts_without_a_rebalance)
 {
-    struct world w;
+    struct group_world w;
     world_init(&w, 0);
     join(&w, (struct who){ "a", "", "i1", RANGE, .version = 5 });
     pass(&w, 0);
@@ -246,7 +246,7 @@ TEST(classic_group, static_member_restarts_without_a_rebalance)
 
 TEST(classic_group, static_member_is_removed_after_its_session_timeout)
 {
-    struct world w;
+    struct group_world w;
     world_init(&w, 0);
     join(&w, (struct who){ "a", "", "i1", RANGE, .version = 5 });
     join(&w, (struct who){ "b", "", RANGE });
@@ -266,7 +266,7 @@ TEST(classic_group, static_member_is_removed_after_its_session_timeout)
  * rebalance timer would expire again and again at the same time. */
 TEST(classic_group, rebalance_timeout_of_zero_does_not_spin)
 {
-    struct world w;
+    struct group_world w;
     world_init(&w, 0);
     join(&w, (struct who){ "a", "", "i1", RANGE, .version = 5 });
     pass(&w, 0);
@@ -287,7 +287,7 @@ TEST(classic_group, rebalance_timeout_of_zero_does_not_spin)
     world_done(&w);
 }
 
-static int16_t check_commit(struct world *w, struct bytes id, int32_t generation)
+static int16_t check_commit(struct group_world *w, struct bytes id, int32_t generation)
 {
     struct group_offset_client client = { .member_id = id, .epoch = generation };
     return w->group->base.operations->check_commit(&w->group->base, &client, w->now);
@@ -295,7 +295,7 @@ static int16_t check_commit(struct world *w, struct bytes id, int32_t generation
 
 TEST(classic_group, commits_need_the_present_generation_or_a_simple_consumer)
 {
-    struct world w;
+    struct group_world w;
     stable_pair(&w);
     cr_assert_eq(check_commit(&w, bytes_text("a-1"), 1), 0);
     cr_assert_eq(check_commit(&w, bytes_text("a-1"), 0), KAFKA_ERROR_ILLEGAL_GENERATION);
@@ -312,7 +312,7 @@ TEST(classic_group, commits_need_the_present_generation_or_a_simple_consumer)
 
 TEST(classic_group, generation_is_not_sent_if_it_cannot_be_persisted)
 {
-    struct world w;
+    struct group_world w;
     world_init(&w, 0);
     w.persist_error = KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE;
     join(&w, (struct who){ "a", "", RANGE });
@@ -331,13 +331,13 @@ static void row_put(void *context, struct bytes row)
     out_bytes(context, row.data, row.len);
 }
 
-static void row_of(struct world *w, struct out *out)
+static void row_of(struct group_world *w, struct out *out)
 {
     struct group_rows rows = { .context = out, .put_group = row_put };
     w->group->base.operations->save(&w->group->base, &rows, true);
 }
 
-static int load(struct world *w, struct bytes row)
+static int load(struct group_world *w, struct bytes row)
 {
     int status = w->group->base.operations->load(&w->group->base, row, 0);
     if (status == 0)
@@ -347,7 +347,7 @@ static int load(struct world *w, struct bytes row)
 
 TEST(classic_group, loaded_group_accepts_heartbeats)
 {
-    struct world w, again;
+    struct group_world w, again;
     stable_pair(&w);
     struct out stored = { 0 };
     row_of(&w, &stored);
@@ -373,7 +373,7 @@ TEST(classic_group, loaded_group_accepts_heartbeats)
 
 TEST(classic_group, cancelled_request_gets_no_response)
 {
-    struct world w;
+    struct group_world w;
     world_init(&w, 3000);
     join(&w, (struct who){ "a", "", RANGE });
     join(&w, (struct who){ "b", "", RANGE });
@@ -390,7 +390,7 @@ TEST(classic_group, cancelled_request_gets_no_response)
 
 TEST(classic_group, rebalance_waits_for_unused_member_ids)
 {
-    struct world w;
+    struct group_world w;
     stable_pair(&w);
     join(&w, (struct who){ "c", "", RANGE });
     join(&w, (struct who){ "d", "", RANGE, .version = 4 });
@@ -409,7 +409,7 @@ TEST(classic_group, rebalance_waits_for_unused_member_ids)
 /* The memory limit applies to the sum of all groups. */
 TEST(classic_group, join_is_refused_at_the_memory_limit)
 {
-    struct world w;
+    struct group_world w;
     char metadata[2001], name[20];
     memset(metadata, 'm', 2000);
     metadata[2000] = 0;
@@ -433,7 +433,7 @@ TEST(classic_group, join_is_refused_at_the_memory_limit)
 
 TEST(classic_group, join_with_too_many_protocols_is_refused)
 {
-    struct world w;
+    struct group_world w;
     struct classic_join_protocol protocols[CLASSIC_PROTOCOLS_MAX + 1];
     world_init(&w, 0);
     for (size_t i = 0; i < ARRAY_COUNT(protocols); i++)

@@ -69,7 +69,7 @@ static struct bytes id_of(const struct line *line)
     return bytes_text(strcmp(line->words[0], "-") == 0 ? "" : line->words[0]);
 }
 
-static void joins(struct world *w, struct line *line)
+static void joins(struct group_world *w, struct line *line)
 {
     static const char *const names[] = { "a", "b", "c", "d" };
     struct who who = { .id = word_of(line, "as", ""),
@@ -92,13 +92,13 @@ static void joins(struct world *w, struct line *line)
 
 /* Return the member id for a SyncGroup request. The group stores this pointer until it responds, so
  * it must be valid as long as the member. */
-static const char *lasting(struct world *w, const char *id)
+static const char *lasting(struct group_world *w, const char *id)
 {
     const struct classic_member *member = classic_group_find_member(w->group, bytes_text(id));
     return member ? member->id : "somebody";
 }
 
-static void syncs(struct world *w, const struct line *line)
+static void syncs(struct group_world *w, const struct line *line)
 {
     struct classic_assignment given[GIVEN_MAX];
     const char *instance = word_of(line, "static", NULL);
@@ -120,7 +120,7 @@ static void syncs(struct world *w, const struct line *line)
         &w->group->base, &request, (void *)(uintptr_t)lasting(w, line->words[0]), w->now);
 }
 
-static int16_t ask(struct world *w, const struct line *line)
+static int16_t ask(struct group_world *w, const struct line *line)
 {
     struct group *base = &w->group->base;
     struct bytes instance = maybe(word_of(line, "static", NULL));
@@ -146,7 +146,7 @@ static void row_put(void *context, struct bytes row)
 }
 
 /* Restart the broker: waiting requests are lost, the clock continues. */
-static void restart(struct world *w)
+static void restart(struct group_world *w)
 {
     struct out row = { 0 };
     struct group *base = &w->group->base;
@@ -159,7 +159,7 @@ static void restart(struct world *w)
     out_done(&row);
 }
 
-static void say(struct world *w, struct line *line)
+static void say(struct group_world *w, struct line *line)
 {
     if (strcmp(line->words[0], "wait") == 0)
         pass(w, number_of(line, "ms", 0));
@@ -178,7 +178,7 @@ static void say(struct world *w, struct line *line)
 
 static void story(int64_t delay_ms, const char *text)
 {
-    struct world w;
+    struct group_world w;
     struct line line;
     struct out told = { 0 };
     world_init(&w, delay_ms);

@@ -67,8 +67,8 @@ static void add_line(struct store_read *read, const struct state_row *row)
 }
 
 /* Read all rows with little effort in each call. Calls `between` after each of them. */
-static struct lines *read_all(struct store *store, const struct store_read *wanted,
-    void (*between)(struct store *store, struct random *random))
+static struct lines *read_all(struct state_store *store, const struct store_read *wanted,
+    void (*between)(struct state_store *store, struct random *random))
 {
     struct test_read test = { *wanted, mem_zalloc(1, sizeof(struct lines)) };
     struct random random = random_seeded(5);
@@ -108,7 +108,8 @@ static const char *random_key(struct random *random, char text[16])
 
 static const mr_store_decl counts = { .size = sizeof(counts), .kind = MR_STORE_WINDOW_COUNT };
 
-static void add_number(struct store *store, const char *key, int64_t time, int64_t partition_time)
+static void add_number(
+    struct state_store *store, const char *key, int64_t time, int64_t partition_time)
 {
     struct window_store *windows = container_of(store, struct window_store, store);
     const struct window_add add = {
@@ -117,7 +118,7 @@ static void add_number(struct store *store, const char *key, int64_t time, int64
     cr_assert(windows->ops->add(windows, &add) >= 0);
 }
 
-static void add_random(struct store *store, struct random *random, int count)
+static void add_random(struct state_store *store, struct random *random, int count)
 {
     char key[16];
     for (int i = 0; i < count; i++) {
@@ -207,7 +208,7 @@ TEST(store_read, returns_the_windows_of_a_time_and_a_key)
 
 /* ---- key-value tables and timers ------------------------------------------------------------- */
 
-static void put_others(struct store *store, struct random *random)
+static void put_others(struct state_store *store, struct random *random)
 {
     char key[32];
     for (int i = 0; i < 10; i++) {
@@ -219,7 +220,7 @@ static void put_others(struct store *store, struct random *random)
 
 TEST(store_read, returns_each_row_of_a_table_once)
 {
-    struct store *store = &kv_table_create(0, &undo_log)->store;
+    struct state_store *store = &kv_table_create(0, &undo_log)->store;
     struct lines *expected = mem_zalloc(1, sizeof(*expected));
     char key[16];
     for (int i = 0; i < 3 * KEYS; i++) {
@@ -244,7 +245,7 @@ TEST(store_read, returns_each_row_of_a_table_once)
 TEST(store_read, returns_timers)
 {
     struct task_timers *timers = task_timers_create(&undo_log);
-    struct store *store = task_timers_store(timers);
+    struct state_store *store = task_timers_store(timers);
     struct lines *expected = mem_zalloc(1, sizeof(*expected));
     for (int i = 0; i < KEYS; i++) {
         char key[16];
@@ -262,7 +263,7 @@ TEST(store_read, returns_timers)
 
 /* ---- timed tables ---------------------------------------------------------------------------- */
 
-static void put_value(struct store *store, const char *key, int64_t time, const char *value)
+static void put_value(struct state_store *store, const char *key, int64_t time, const char *value)
 {
     const struct store_row row = {
         .key = bytes_text(key), .value = bytes_text_or_null(value), .time = time
@@ -271,7 +272,7 @@ static void put_value(struct store *store, const char *key, int64_t time, const 
 }
 
 /* Add new keys, so that the hash table grows. */
-static void add_other_keys(struct store *store, struct random *random)
+static void add_other_keys(struct state_store *store, struct random *random)
 {
     char key[32];
     for (int i = 0; i < 5; i++) {
@@ -282,7 +283,7 @@ static void add_other_keys(struct store *store, struct random *random)
 
 TEST(store_read, returns_each_value_of_a_timed_table_once)
 {
-    struct store *store = timed_table_store(timed_table_create(1000, false, &undo_log));
+    struct state_store *store = timed_table_store(timed_table_create(1000, false, &undo_log));
     struct lines *expected = mem_zalloc(1, sizeof(*expected)),
                  *at_20 = mem_zalloc(1, sizeof(*at_20));
     char key[16];

@@ -195,7 +195,7 @@ static void truncate_log(struct world *world, size_t count)
 /* End the write batch. A write batch can also fail after its changes were written. */
 static void finish(struct world *world, bool write, bool commit)
 {
-    struct store *store = timed_table_store(world->table);
+    struct state_store *store = timed_table_store(world->table);
     size_t before = world->log_count;
     if (write) {
         store->ops->each_change(store, log_row, world);
@@ -230,7 +230,7 @@ static void restart(struct world *world)
 {
     destroy(world);
     create(world);
-    struct store *store = timed_table_store(world->table);
+    struct state_store *store = timed_table_store(world->table);
     for (size_t i = world->log_start; i < world->log_count; i++) {
         const struct record *record = &world->log[i];
         struct store_row row = { .key = bytes_of(record->bytes, record->key_len),
@@ -430,7 +430,7 @@ TEST(timed_table, frees_memory_and_refuses_what_is_not_valid)
 {
     struct world world = { .random = random_seeded(1), .now = 5 };
     create(&world);
-    struct store *store = timed_table_store(world.table);
+    struct state_store *store = timed_table_store(world.table);
     size_t before = store->bytes;
     for (int i = 0; i < 100000; i++) {
         put(&world, i, 5, i);

@@ -109,7 +109,7 @@ static void log_change(void *context, const struct store_row *row)
 
 static void finish(struct world *world, bool commit)
 {
-    struct store *store = task_timers_store(world->timers);
+    struct state_store *store = task_timers_store(world->timers);
     if (commit) {
         store->ops->each_change(store, log_change, &world->logged);
         undo_log_discard(&world->undo_log);
@@ -127,7 +127,7 @@ static void restore(struct task_timers *timers, int number, int64_t at)
 {
     uint8_t name[64] = { 0 }, value[8];
     struct timer_entry timer = timer_of(number, at);
-    struct store *store = task_timers_store(timers);
+    struct state_store *store = task_timers_store(timers);
     be_put16(name, timer.clock);
     be_put64(name + 2, (uint64_t)timer.tag);
     name[10] = timer.key.data != NULL;
@@ -238,7 +238,7 @@ TEST(timers, refuse_names_and_records_that_are_not_valid)
 {
     struct undo_log undo_log = { 0 };
     struct task_timers *timers = task_timers_create(&undo_log);
-    struct store *store = task_timers_store(timers);
+    struct state_store *store = task_timers_store(timers);
     uint8_t *key = mem_zalloc(1, TIMER_KEY_MAX + 1), name[12] = { 0 }, at[8] = { 0 };
     struct timer_entry timer = { .at = 5, .key = bytes_of(key, TIMER_KEY_MAX + 1) };
     cr_assert_eq(task_timers_set(timers, &timer), -EINVAL);

@@ -185,9 +185,9 @@ TEST(sessions, refuse_foreign_changelog_records)
 {
     struct window_store *store = begin(10, MR_EMIT_FINAL);
     const struct store_ops *ops = store->store.ops;
-    struct session session = { .start = 5, .last = 5 };
-    struct session reversed = { .start = 6, .last = 5 }, unknown = { .state = 3 };
-    struct session outdated = { .state = SESSION_OUTDATED }, longer = { .acc_len = 8 };
+    struct window_session session = { .start = 5, .last = 5 };
+    struct window_session reversed = { .start = 6, .last = 5 }, unknown = { .state = 3 };
+    struct window_session outdated = { .state = SESSION_OUTDATED }, longer = { .acc_len = 8 };
     uint8_t twice[2 * sizeof(session)];
     struct store_row row = { .key = bytes_text("k"), .value = bytes_of(&session, sizeof(session)) };
     cr_assert_eq(ops->restore(&store->store, &row, 0), 0);

@@ -194,7 +194,7 @@ TEST(slides, refuse_foreign_changelog_records)
 /* Restore the records of keys that begin with "f" into another store. */
 static void restore_far(void *context, const struct store_row *row)
 {
-    struct store *copy = context;
+    struct state_store *copy = context;
     if (row->key.data[0] == 'f')
         cr_assert_eq(copy->ops->restore(copy, row, 0), 0);
 }
@@ -212,7 +212,7 @@ TEST(slides, old_records_are_written_to_the_changelog_again)
 {
     enum { FAR_KEYS = 1000, LOG_STEP = 10000 };
     struct window_store *store = begin(10, 0), *copy = begin(10, 0);
-    struct store *rows = &store->store;
+    struct state_store *rows = &store->store;
     for (int i = 0; i < FAR_KEYS; i++) {
         char key[32];
         (void)snprintf(key, sizeof(key), "f%d", i);

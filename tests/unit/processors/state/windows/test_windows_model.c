@@ -10,7 +10,7 @@
 /* ---- the runs -------------------------------------------------------------------------------- */
 
 struct world {
-    struct model model;
+    struct windows_model model;
     mr_store_decl decl;
     struct window_store *store;
     struct undo_log undo_log;
@@ -50,7 +50,7 @@ static void check_row(struct world *world, int64_t end, const struct window_row 
 /* Check the rows of a final result, or those of an early result with the whole list. */
 static void check_all_rows(struct world *world, int64_t end)
 {
-    const struct model *model = &world->model;
+    const struct windows_model *model = &world->model;
     struct value values[KEYS];
     size_t expected = 0;
     bool zeros = model->kind != MR_STORE_WINDOW_COUNT ||
@@ -104,7 +104,7 @@ static struct add random_add(struct world *world, unsigned key)
 
 static void add_record(struct world *world)
 {
-    struct model *model = &world->model;
+    struct windows_model *model = &world->model;
     unsigned key = (unsigned)random_below(&world->random, KEYS);
     const struct add add = random_add(world, key);
     int64_t last = last_end(&model->spec, add.time);
@@ -138,7 +138,7 @@ static void add_record(struct world *world)
 /* Check an early result and keep its values. */
 static void check_early_rows(struct world *world, int64_t end)
 {
-    struct model *model = &world->model;
+    struct windows_model *model = &world->model;
     size_t view = view_of(model, end);
     bool touched = false;
     for (unsigned i = 0; i < KEYS; i++)
@@ -164,7 +164,7 @@ static void check_early_rows(struct world *world, int64_t end)
 /* Check that the early results have shown the value of each key in each open window. */
 static void check_views(struct world *world)
 {
-    struct model *model = &world->model;
+    struct windows_model *model = &world->model;
     for (unsigned key = 0; key < KEYS && !model->spec.top; key++) {
         for (size_t i = 0; i < model->now.counts[key]; i++) {
             int64_t time = model->adds[key][i].time;
@@ -182,7 +182,7 @@ static void check_views(struct world *world)
 /* Report changes. Returns false if the write batch gets full before the end. */
 static bool report(struct world *world, uint16_t emit)
 {
-    struct model *model = &world->model;
+    struct windows_model *model = &world->model;
     struct window_id id;
     const struct window_ops *ops = world->store->ops;
     int64_t watermark = model->now.watermark, last = INT64_MIN;
@@ -212,7 +212,7 @@ static bool report(struct world *world, uint16_t emit)
 
 static void close_window(struct world *world, const struct window_id *id)
 {
-    struct model *model = &world->model;
+    struct windows_model *model = &world->model;
     world->store->ops->close(world->store, id);
     EXPECT(world, id->end > model->now.closed_end && world->store->closed_end == id->end);
 }
@@ -220,7 +220,7 @@ static void close_window(struct world *world, const struct window_id *id)
 /* Close all windows that are due. */
 static void close_windows(struct world *world)
 {
-    struct model *model = &world->model;
+    struct windows_model *model = &world->model;
     const struct window_ops *ops = world->store->ops;
     const struct window_spec *spec = &model->spec;
     struct window_id id;
@@ -271,7 +271,7 @@ static void log_row(void *context, const struct store_row *row)
 /* Write the changes to the changelog, and then keep or undo the write batch. */
 static void finish_batch(struct world *world, bool keep)
 {
-    struct store *store = &world->store->store;
+    struct state_store *store = &world->store->store;
     struct log_writer writer = { &world->log, store->log_next };
     size_t log_len = world->log.len;
     store->ops->each_change(store, log_row, &writer);
@@ -302,7 +302,7 @@ static void finish_batch(struct world *world, bool keep)
 static void restart(struct world *world)
 {
     int64_t log_next = world->store->store.log_next;
-    struct model *model = &world->model;
+    struct windows_model *model = &world->model;
     world->store->store.ops->destroy(&world->store->store);
     world->store = window_store_create(&model->spec, &world->decl, &world->undo_log);
     world->store->closed_end = model->now.closed_end;
@@ -336,7 +336,7 @@ static void commit(struct world *world)
 
 static void advance(struct world *world)
 {
-    struct model *model = &world->model;
+    struct windows_model *model = &world->model;
     int64_t *watermark = &model->now.watermark;
     *watermark = *watermark == TASK_NO_TIME ? random_between(&world->random, 0, 600)
                                             : *watermark + random_between(&world->random, 0, 60);
@@ -385,7 +385,7 @@ static void close_last_window(struct world *world)
 
 static void run(struct world *world, uint64_t seed, uint16_t kind)
 {
-    struct model *model = &world->model;
+    struct windows_model *model = &world->model;
     world->seed = seed;
     world->random = random_seeded(seed);
     memset(model, 0, sizeof(*model));

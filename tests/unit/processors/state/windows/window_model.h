@@ -333,7 +333,7 @@ static void model_log_row(void *context, const struct store_row *row)
 /* Restore the store from the changelog, but only from the offset `start` on. */
 static void model_restore(struct model *model, int64_t start)
 {
-    struct store *store = &model->store->store;
+    struct state_store *store = &model->store->store;
     const uint8_t *at = model->log.data, *end = at ? at + model->log.len : NULL;
     for (int64_t offset = 0; at < end; offset++) {
         struct store_row row = { .key = bytes_of(at + 4, le_get32(at)) };
@@ -363,7 +363,7 @@ static void model_restart(struct model *model, int64_t log_start, bool unreporte
 
 static void model_end_batch(struct model *model, bool keep)
 {
-    struct store *store = &model->store->store;
+    struct state_store *store = &model->store->store;
     bool restart = keep && random_chance(&model->random, 1, 3);
     int64_t log_start = 0;
     bool unreported = model->store->ops->has_unreported(model->store);

@@ -64,7 +64,7 @@ struct progress {
     uint64_t views[VIEWS][KEYS];
 };
 
-struct model {
+struct windows_model {
     struct window_spec spec;
     uint16_t kind;
     struct add adds[KEYS][STEPS];
@@ -73,7 +73,7 @@ struct model {
     bool touched[VIEWS][KEYS];
 };
 
-static size_t view_of(const struct model *model, int64_t end)
+static size_t view_of(const struct windows_model *model, int64_t end)
 {
     return (size_t)(end / model->spec.step_ms) % VIEWS;
 }
@@ -90,7 +90,7 @@ static bool contains(const struct window_spec *spec, int64_t end, int64_t time)
 }
 
 /* Return whether a record counts in the window that ends at `end`. */
-static bool counts_in(const struct model *model, const struct add *add, int64_t end)
+static bool counts_in(const struct windows_model *model, const struct add *add, int64_t end)
 {
     return contains(&model->spec, end, add->time) && end > add->closed_end &&
            end + model->spec.grace_ms > add->partition_time;
@@ -133,7 +133,7 @@ static void add_number(uint16_t kind, struct value *to, int64_t number)
 }
 
 /* Return the value of a key in a window: merge each group of records, and then the groups. */
-static struct value value_of(const struct model *model, int64_t end, unsigned key)
+static struct value value_of(const struct windows_model *model, int64_t end, unsigned key)
 {
     struct value value = { 0 };
     for (int64_t done = -1;;) {
@@ -163,7 +163,7 @@ static struct value value_of(const struct model *model, int64_t end, unsigned ke
 }
 
 /* Return a hash of the value that an early result shows; 0: none, or a count of 0. */
-static uint64_t shown(const struct model *model, const struct value *value)
+static uint64_t shown(const struct windows_model *model, const struct value *value)
 {
     if (!value->held || (model->kind == MR_STORE_WINDOW_COUNT && value->number == 0))
         return 0;
@@ -171,7 +171,7 @@ static uint64_t shown(const struct model *model, const struct value *value)
 }
 
 /* Find the earliest window that is open, is due, and contains a record. */
-static bool model_due(const struct model *model, int64_t *ret_end)
+static bool model_due(const struct windows_model *model, int64_t *ret_end)
 {
     const struct window_spec *spec = &model->spec;
     *ret_end = INT64_MAX;
@@ -190,7 +190,7 @@ static bool model_due(const struct model *model, int64_t *ret_end)
 }
 
 /* Return whether row `a` comes before row `b`. */
-static bool comes_before(const struct model *model, const struct value *a, unsigned a_key,
+static bool comes_before(const struct windows_model *model, const struct value *a, unsigned a_key,
     const struct value *b, unsigned b_key)
 {
     if (model->spec.top && a->number != b->number)
