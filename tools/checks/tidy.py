@@ -9,6 +9,7 @@ nothing needs any more is a mistake too.
 """
 
 import pathlib
+import posixpath
 import re
 import sys
 import tempfile
@@ -16,25 +17,30 @@ from collections.abc import Iterator
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 
-# Who may include whom. millrace/processor.h is public and may be included from everywhere.
-ARROWS = {
-    "protocol": {"protocol"},
-    "storage": {"storage", "protocol"},
-    "processors": {"processors", "storage", "protocol"},
-    "broker": {"broker", "processors", "storage", "protocol"},
-    "tools": {"tools", "broker", "processors", "storage", "protocol"},
-    "tests": {"tests", "tools", "broker", "processors", "storage", "protocol"},
+# The folders inside of each folder, from bottom to top: each may include itself and those before it. "." stands for
+# the files of the folder itself. Names in one string are one layer: they may include each other.
+ORDER = {
+    "": ["protocol", "storage", "processors", "broker", "tools", "tests"],
+    "protocol": ["base", "text", "kafka", "formats"],
+    "protocol/formats": [".", "json", "avro", "protobuf"],
+    "storage": ["platform", "disk", "wal", "segment", ". log write recovery backup cleanup"],
+    "processors": ["include", "examples", "remote", "plugin", "state", "task", "loop", "sql", "loaders", "isolation",
+                   "driver", "engine"],
+    "processors/include": ["millrace"],
+    "processors/state": [".", "tables", "windows"],
+    "processors/sql": ["language", "functions", "rows", "catalog", "live", "adhoc", "session"],
+    "processors/engine": [". runner rescale"],
+    "broker": ["include", "config", "request", "persistence", "authentication", "authorization", "quotas",
+               "transactions", "groups", "records", "shares", "internal_topics", "topics", "sql", "tls", "network",
+               "setup", "metrics", "control", "server", "library"],
+    "broker/include": ["millrace"],
+    "broker/library": [".", "examples"],
+    "tools": ["template", "cli", "link", "kafka", "http", "bench", "cluster", "mirror", "console", "commands"],
+    "tools/cluster": [". client"],
+    "tools/console": [". routes"],
+    "tools/commands": ["topics", "groups", "produce", "consume", "sql", "process", "top", "admin", "."],
 }
-FOLDERS = list(ARROWS)
-# The folders inside of a folder, from bottom to top: each may include itself and those before it. "." is the folder.
-LAYERS = {
-    "protocol": ["base", "."],
-    "storage": ["platform", "wal", "segment", "compaction", "."],
-    "processors": ["include", "sql", "plugin", "task", "isolation", "."],
-    "broker": ["include", "config", "request", "authentication", "authorization", "quotas", "transactions",
-               "groups", "records", "shares", "internal_topics", "topics", "sql", "security", "network", "setup", ".",
-               "library"],
-}
+FOLDERS = ORDER[""]
 TOP_LEVEL = {*FOLDERS, "meson.build", "README.md", "LICENSE", "NOTICE", ".git", ".gitignore", ".clang-format",
              ".clang-tidy", ".flake8", ".mypy.ini", ".ci", ".github"}
 
@@ -42,7 +48,7 @@ TOP_LEVEL = {*FOLDERS, "meson.build", "README.md", "LICENSE", "NOTICE", ".git", 
 CONFINED = {
     "uv.h": ["broker/", "storage/disk/disk_plain.c"],
     "liburing.h": ["storage/disk/disk_uring.c"],
-    "librdkafka/rdkafka.h": ["tools/client/", "tools/cluster/", "tools/console/", "tools/mirror/"],
+    "librdkafka/rdkafka.h": ["tools/kafka/", "tools/cluster/", "tools/mirror/", "tools/console/", "tools/commands/"],
     "jansson.h": ["tools/", "broker/"],
     "http_parser.h": ["tools/", "broker/"],
     "seccomp.h": ["processors/isolation/sandbox.c"],
@@ -168,27 +174,65 @@ def includes(file):
             yield number, match.group(1) == '"', match.group(2)
 
 
-def layer_of(path):
-    """The place of a file's folder in LAYERS; a folder that is missing there comes last."""
-    folder, *inner = path.split("/")[:-1]
-    layers = LAYERS[folder]
-    inner = inner[0] if inner else "."
-    return layers.index(inner) if inner in layers else len(layers)
+def layer_of(parent: str, name: str) -> int | None:
+    """Return the place of a folder among those in `parent`, or None if ORDER lacks it."""
+    return next((i for i, layer in enumerate(ORDER.get(parent, ["."])) if name in layer.split()), None)
+
+
+def way_to(path: str) -> list[tuple[str, str]]:
+    """Return the folders that lead to a file, as pairs of parent and name. The last name is "."."""
+    names = [*path.split("/")[:-1], "."]
+    return [("/".join(names[:depth]), name) for depth, name in enumerate(names)]
+
+
+def runs_backwards(path: str, included: str) -> bool:
+    """Compare the two folders at which the ways to the files part."""
+    for own, other in zip(way_to(path), way_to(included)):
+        if own != other:
+            own_layer, other_layer = layer_of(*own), layer_of(*other)
+            return own_layer is not None and other_layer is not None and other_layer > own_layer
+    return False
 
 
 def rule_arrows(root, files):
-    """includes follow the arrows: tools -> broker -> processors -> storage -> protocol, and LAYERS inside of these"""
+    """includes follow ORDER at every level, such as tools -> broker -> processors -> storage -> protocol"""
     for file in files:
         if not file.is_c or file.is_plugin:
             continue
+        folder = file.path.rpartition("/")[0]
         for number, quoted, name in includes(file):
-            target = name.split("/")[0]
-            if quoted and target in ARROWS and target not in ARROWS[file.folder]:
-                yield file.path, number, f"{file.folder}/ may not know {name}"
-            elif quoted and "/" not in name:
-                yield file.path, number, f'write the include from the root: "{file.path.rpartition("/")[0]}/{name}"'
-            elif quoted and target == file.folder and target in LAYERS and layer_of(name) > layer_of(file.path):
-                yield file.path, number, f"{file.path.rpartition('/')[0]}/ may not know {name}"
+            if quoted and ("/" not in name or name.startswith(".")):
+                whole = posixpath.normpath(f"{folder}/{name}")
+                yield file.path, number, f'write the include from the root: "{whole}"'
+            elif quoted and runs_backwards(file.path, name):
+                yield file.path, number, f"{folder}/ may not know {name}"
+
+
+def rule_order(root: pathlib.Path, files: list[File]) -> Iterator[tuple[str, int, str]]:
+    """every folder of the product with C files has a place in ORDER"""
+    for file in files:
+        if file.is_c and file.folder != "tests":
+            missing = [(parent, name) for parent, name in way_to(file.path) if layer_of(parent, name) is None]
+            if missing:
+                yield file.path, 1, 'ORDER["{}"] lacks "{}"'.format(*missing[0])
+
+
+def rule_unit_tests(root: pathlib.Path, files: list[File]) -> Iterator[tuple[str, int, str]]:
+    """the folders of unit tests have the names of the product's folders"""
+    for file in files:
+        folder = file.path.removeprefix("tests/unit/").rpartition("/")[0]
+        if file.path.startswith("tests/unit/") and file.name.startswith("test_") and not (root / folder).is_dir():
+            yield file.path, 1, f"there is no folder {folder}/"
+
+
+def rule_structs(root: pathlib.Path, files: list[File]) -> Iterator[tuple[str, int, str]]:
+    """no two headers define a struct of the same name"""
+    first: dict[str, str] = {}
+    for file in files:
+        for number, line in enumerate(file.code if file.suffix == ".h" else (), 1):
+            for name in re.findall(r"\b(?:struct|union) (\w+) \{", line):
+                if first.setdefault(name, file.path) != file.path:
+                    yield file.path, number, f"{first[name]} also defines struct {name}"
 
 
 def rule_libraries(root, files):
@@ -353,8 +397,9 @@ def rule_headers_told(root, files):
             yield file.path, 1, "the first line is no comment"
 
 
-RULES = [rule_arrows, rule_libraries, rule_calls, rule_locale, rule_functions, rule_columns, rule_guards,
-         rule_globals, rule_typedefs, rule_top_level, rule_readmes, rule_leftovers, rule_headers_told, rule_output]
+RULES = [rule_arrows, rule_order, rule_unit_tests, rule_structs, rule_libraries, rule_calls, rule_locale,
+         rule_functions, rule_columns, rule_guards, rule_globals, rule_typedefs, rule_top_level, rule_readmes,
+         rule_leftovers, rule_headers_told, rule_output]
 
 
 def broken(root, rule, files, used):
@@ -388,10 +433,13 @@ def check(root):
 
 PLANTED = {
     "arrows": ("storage/a.c", '/* a */\n#include "broker/b.h"\n'),
-    "libraries": ("protocol/a.c", "/* a */\n#include <uv.h>\n"),
+    "order": ("processors/sql/new/a.c", "/* a */\n"),
+    "unit_tests": ("tests/unit/storage/new/test_a.c", "/* a */\n"),
+    "structs": ("storage/a.h", "/* a */\n#ifndef A_H\n#define A_H\nstruct first {\n};\n#endif\n"),
+    "libraries": ("protocol/base/a.c", "/* a */\n#include <uv.h>\n"),
     "calls": ("storage/a.c", "/* a */\nvoid f(void)\n{\n    g(malloc(1));\n}\n"),
     "locale": ("storage/a.c", "/* a */\nvoid f(void)\n{\n    g(strtod(a, 0));\n}\n"),
-    "output": ("tools/a.c", "/* a */\nvoid f(void)\n{\n    puts(name);\n}\n"),
+    "output": ("tools/cli/a.c", "/* a */\nvoid f(void)\n{\n    puts(name);\n}\n"),
     "functions": ("storage/a.c", "/* a */\nvoid f(void)\n{\n" + "    g();\n" * 71 + "}\n"),
     "columns": ("storage/a.c", "/* " + "a" * 100 + " */\n"),
     "guards": ("storage/a.h", "/* a */\n#ifndef B_H\n#define B_H\n#endif\n"),
@@ -402,12 +450,23 @@ PLANTED = {
     "leftovers": ("storage/a.c", "/* TO" + "DO: a */\n"),
     "headers_told": ("storage/a.c", "int a(void);\n"),
 }
-PLANTED_LAYER = ("arrows", ("broker/config/a.c", '/* a */\n#include "broker/groups/b.h"\n'))
+PLANTED_INCLUDES = [(rule, (path, f'/* a */\n#include "{name}"\n')) for rule, path, name in [
+    ("arrows", "broker/config/a.c", "broker/groups/b.h"),
+    ("arrows", "tools/cli/a.c", "tools/commands/topics/b.h"),
+    ("arrows", "processors/sql/rows/a.c", "processors/sql/live/b.h"),
+    ("arrows", "processors/state/a.c", "processors/state/tables/b.h"),
+    ("arrows", "tools/commands/top/a.c", "tools/commands/b.h"),
+    ("arrows", "storage/wal/a.c", "../log/b.h"),
+    ("order", "broker/a.c", "broker/config/b.h"),
+    ("order", "broker/config/new/a.c", "broker/config/b.h"),
+    ("nothing", "processors/sql/live/a.c", "processors/sql/rows/b.h"),
+    ("nothing", "storage/log/a.c", "storage/write/b.h"),
+]]
 PLANTED_LOCALE = [("locale", (path, f"/* a */\nvoid f(void)\n{{\n    {code}\n}}\n")) for path, code in [
-    ("broker/a.c", 'out_printf(a, "%s is %.2f", b, c);'),
-    ("broker/a.c", "json_dumpb(a, 0, 0, 0);"),
-    ("broker/a.c", "a = c_locale_begin(); c_locale_end(a); regexec(b);"),
-    ("tools/a.c", 'setlocale(LC_ALL, "");'),
+    ("broker/server/a.c", 'out_printf(a, "%s is %.2f", b, c);'),
+    ("broker/server/a.c", "json_dumpb(a, 0, 0, 0);"),
+    ("broker/server/a.c", "a = c_locale_begin(); c_locale_end(a); regexec(b);"),
+    ("tools/cli/a.c", 'setlocale(LC_ALL, "");'),
 ]]
 CLEAN = ("storage/a.c", '/* a */\n#include "protocol/base/mem.h"\nstatic const int one = 1;\n'
          'void f(void)\n{\n    mem_free(0); /* free() and "malloc(" in a comment */\n    t->free("open(");\n'
@@ -420,14 +479,15 @@ def tree_with(directory, planted):
     for folder in ["", *FOLDERS]:
         (root / folder).mkdir(exist_ok=True)
         (root / folder / "README.md").write_text("# readme\n")
+    (root / "storage/first.h").write_text("/* a */\n#ifndef FIRST_H\n#define FIRST_H\nstruct first {\n};\n#endif\n")
     if planted:
-        (root / planted[0]).parent.mkdir(exist_ok=True)
+        (root / planted[0]).parent.mkdir(parents=True, exist_ok=True)
         (root / planted[0]).write_text(planted[1])
     return root
 
 
 def self_test():
-    cases = [*PLANTED.items(), PLANTED_LAYER, *PLANTED_LOCALE, ("nothing", CLEAN)]
+    cases = [*PLANTED.items(), *PLANTED_INCLUDES, *PLANTED_LOCALE, ("nothing", CLEAN)]
     good = True
     print(f"1..{len(cases)}")
     for number, (expected, planted) in enumerate(cases, 1):
