@@ -5,7 +5,7 @@
  * which a later task restores it. A store belongs to one task and is used on the thread that runs
  * the task. Every change adds an entry to the task's undo log.
  *
- * Each kind of store begins with a `struct state_store`, so that the task can treat all kinds alike:
+ * Each kind of store begins with a `struct state_store`, so that the task treats all kinds alike:
  *
  *     store                                kinds                                     file
  *     kv_table                             MR_STORE_KV, MR_STORE_COUNT, tables       kv_table.h

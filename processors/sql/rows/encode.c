@@ -216,7 +216,7 @@ static int write_raw(
     return 0;
 }
 
-/* Write the row as JSON with the names of the relation, for the converters in formats/. */
+/* Write the row as JSON with the names of the relation, for protocol/formats/. */
 static void write_members(
     struct sql_encoder *encoder, const struct sql_value *values, struct out *json)
 {

@@ -3,9 +3,10 @@
 
     MILLRACE_BUILD=build tests/sim/broker/coordinator_mutants.py [--seconds=N] [--list] [NAME...]
 
-broker/persistence/mutation.h names the errors. Build the simulations of groups, transactions and share groups with them,
-and run each program with one error after the other (all, or those named), for N seconds each (default 20) or until it
-fails: then the error is caught. Without an error all programs must pass first. Exit 1 when an error was not caught.
+broker/persistence/mutation.h names the errors. Build the simulations of groups, transactions and share groups with
+them, and run each program with one error after the other (all, or those named), for N seconds each (default 20) or
+until it fails: then the error is caught. Without an error all programs must pass first. Exit 1 when an error was not
+caught.
 """
 import os
 import pathlib

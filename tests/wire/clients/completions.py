@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The completions for bash, zsh and fish that tools/generators/completions.py makes offer what `--help` lists. Needs no broker."""
+"""The generated completions for bash, zsh and fish offer what `--help` lists. Needs no broker."""
 
 import pathlib
 import re

@@ -1,4 +1,4 @@
-"""messages.py - Kafka's messages in Python, read from protocol/kafka/messages.schema: no message is written by hand here.
+"""messages.py - Kafka's messages in Python, read from protocol/kafka/messages.schema: none is written by hand here.
 
     apis = Apis()
     frame = apis.request("Metadata", 12, {"Topics": None}, correlation_id=7)

@@ -95,7 +95,7 @@ TEST(access_rules, decide_as_kafka_does)
 {
     char row[ROW_SIZE];
     size_t rows = 0, wrong = 0;
-    FILE *file = fopen(MILLRACE_SOURCE "/tests/unit/broker/access_rules.tsv", "r");
+    FILE *file = fopen(MILLRACE_SOURCE "/tests/unit/broker/authorization/access_rules.tsv", "r");
     cr_assert_not_null(file);
     while (fgets(row, sizeof(row), file)) {
         if (*row == '#' || *row == '\n')

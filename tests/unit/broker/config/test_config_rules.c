@@ -33,7 +33,7 @@ TEST(config_rules, settings_have_the_outcome_in_the_table)
 {
     char row[ROW_SIZE];
     size_t rows = 0, wrong = 0;
-    FILE *file = fopen(MILLRACE_SOURCE "/tests/unit/broker/config_rules.tsv", "r");
+    FILE *file = fopen(MILLRACE_SOURCE "/tests/unit/broker/config/config_rules.tsv", "r");
     cr_assert_not_null(file);
     while (fgets(row, sizeof(row), file)) {
         struct config_report report = { 0 };

@@ -16,8 +16,8 @@ BUILD = pathlib.Path(os.environ.get('MILLRACE_BUILD', ROOT / 'build'))
 PAGE = ROOT / 'broker' / 'APIS.md'
 HEAD = """# The APIs of Kafka 4.3, as offered here
 
-Written by `tests/unit/broker/request/test_apis.py --write` from the rows of `broker/request/api.c`; a test compares the page
-with them, and them with the response to ApiVersions. A request outside of the versions served closes the
+Written by `tests/unit/broker/request/test_apis.py --write` from the rows of `broker/request/api.c`; a test compares
+the page with them, and them with the response to ApiVersions. A request outside of the versions served closes the
 connection, as in Kafka.
 APIs between brokers and controllers are not listed.
 

@@ -80,7 +80,7 @@ TEST(captured, frames_of_real_clients_survive_a_round_trip)
     static uint8_t bytes[LINE_SIZE / 2];
     char who[16];
     int key, version, count = 0;
-    FILE *file = fopen(MILLRACE_SOURCE "/tests/unit/protocol/captured.txt", "r");
+    FILE *file = fopen(MILLRACE_SOURCE "/tests/unit/protocol/kafka/captured.txt", "r");
     cr_assert_not_null(file);
     while (fgets(line, sizeof(line), file)) {
         if (line[0] == '#')

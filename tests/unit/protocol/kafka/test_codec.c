@@ -216,7 +216,7 @@ TEST(codec, encodes_the_same_bytes_as_kafka)
     static char line[8192], hex[8192];
     char name[64];
     int version, count = 0;
-    FILE *file = fopen(MILLRACE_SOURCE "/tests/unit/protocol/golden.txt", "r");
+    FILE *file = fopen(MILLRACE_SOURCE "/tests/unit/protocol/kafka/golden.txt", "r");
     cr_assert_not_null(file);
     while (fgets(line, sizeof(line), file)) {
         if (line[0] == '#')
