@@ -11,8 +11,8 @@
  *
  * Decoding a request may allocate 64 KiB + 4 times its size. The broker must answer it or close the
  * connection; Fetch, JoinGroup and SyncGroup may wait, and Produce with acks=0 has no response. The
- * At the long level, CPU time is limited too. A slow request is repeated, since the first attempt may include cache
- * misses and page faults.
+ * At the long level, CPU time is limited too. A slow request is repeated, since the first attempt
+ * may include cache misses and page faults.
  *
  * Finally each array in the newest version of each request gets 1,000 and then 16,000 different
  * elements. The CPU time may grow in proportion to this number, but not with its square.
