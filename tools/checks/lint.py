@@ -2,13 +2,12 @@
 """lint.py BUILD_DIR rules|analyzer - run clang-tidy over every C file of the build, as .clang-tidy says.
 
 `rules` checks everything but the paths through a function, in the product and its tests. `analyzer` follows these
-paths in the product, which takes several times as long. A file that was clean is not checked again while its
-preprocessed text is the same (stamps in BUILD_DIR/lint). Findings go to stdout, "PASSED FAILED 0" (files) to
-descriptor 3.
+paths in the product, which takes several times as long. A file that was clean is not checked again until the
+build compiles it anew, or the rules change (stamps in BUILD_DIR/lint). Findings go to stdout,
+"PASSED FAILED 0" (files) to descriptor 3.
 """
 
 import concurrent.futures
-import hashlib
 import json
 import os
 import pathlib
@@ -44,16 +43,18 @@ def flags(words: list[str]) -> list[str]:
 
 
 def fingerprint(build: pathlib.Path, source: pathlib.Path, words: list[str]) -> str:
-    """Return a hash of what the compiler sees, and of the rules. Comments count, since they can turn a rule off."""
-    text = subprocess.run([words[0], *flags(words), "-E", source], cwd=build, capture_output=True).stdout
-    files = [source, ROOT / ".clang-tidy", ROOT / "tests" / ".clang-tidy"]
-    return hashlib.sha256(text + b"".join(file.read_bytes() for file in files)).hexdigest()
+    """Return what changes with the file, its headers and the rules; "" if the build has not compiled the file."""
+    compiled = build / words[words.index("-o") + 1]
+    if not compiled.exists():
+        return ""
+    files = [compiled, source, ROOT / ".clang-tidy", ROOT / "tests" / ".clang-tidy"]
+    return " ".join(str(file.stat().st_mtime_ns) for file in files)
 
 
 def findings(build: pathlib.Path, kind: str, source: pathlib.Path, words: list[str]) -> str:
     stamp = build / "lint" / kind / source.relative_to(ROOT)
     present = fingerprint(build, source, words)
-    if stamp.is_file() and stamp.read_text() == present:
+    if present and stamp.is_file() and stamp.read_text() == present:
         return ""
     done = subprocess.run(["clang-tidy-14", "--quiet", *OPTIONS[kind], source, "--", *flags(words)], cwd=build,
                           capture_output=True)

@@ -155,7 +155,7 @@ static void raise_version(struct engine *engine, struct totals *totals)
     static struct version versions[VERSIONS];
     const mr_module *const *modules_now = engine->config.builtins;
     uint16_t number = 0; /* the version that is loaded */
-    for (uint16_t i = 0; i < VERSIONS; i++) {
+    for (uint16_t i = 0; i < (uint16_t)VERSIONS; i++) {
         if (modules_now == versions[i].modules)
             number = i + 1;
     }

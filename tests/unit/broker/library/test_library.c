@@ -191,7 +191,7 @@ TEST(library, a_directory_belongs_to_one_broker)
     cr_assert_eq(error.system, EBUSY, "%s", error.text);
     put(first, "posts", "k", "kept");
     pid_t child = fork(); /* it has the descriptor of the lock, too */
-    while (child == 0)
+    while (child == 0)    /* NOLINT(bugprone-infinite-loop): it is killed */
         (void)pause();
     cr_assert_eq(millrace_close(first, NULL), 0);
     first = open_with(config, NULL);

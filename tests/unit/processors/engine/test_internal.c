@@ -150,7 +150,7 @@ static char *sum_minutes(char *text)
         long long start = 0, number = 0;
         if (line)
             cr_assert_eq(sscanf(line, "%63[^=]=%lld: %lld", own, &start, &number), 3);
-        if (total && (strcmp(own, key) || start / 60000 != minute_of)) {
+        if (total && (strcmp(own, key) != 0 || start / 60000 != minute_of)) {
             out_printf(&sums, "%s=%07lld: %lld\n", key, minute_of * 60000, total);
             total = 0;
         }
@@ -243,7 +243,7 @@ static void run_to_end(
     cr_assert_eq(run.status, 0, "%s", run.load.error);
     for (int i = 0; i < 40 && crashes; i++) {
         engine_pass(engine, 3);
-        if (i % 10 == 9 && strcmp(engine_info(engine, "count").state, ""))
+        if (i % 10 == 9 && strcmp(engine_info(engine, "count").state, "") != 0)
             engine_crash(engine, i % 20 == 9);
     }
     if (crashes)

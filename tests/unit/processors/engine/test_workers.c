@@ -70,7 +70,8 @@ struct job {
 static void run(struct work_job *work)
 {
     struct job *job = container_of(work, struct job, job);
-    CHECK(job->lane->ran++ == job->number);
+    CHECK(job->lane->ran == job->number);
+    job->lane->ran++;
     job->on_loop = pthread_equal(pthread_self(), job->loop->thread);
 }
 

@@ -92,8 +92,7 @@ TEST(snapshot, ends_at_the_first_damage)
         copy_make(&copy);
         int64_t frame = (int64_t)random_below(&random, FRAMES), size = FRAME_BYTES + 48;
         long at = frame % 3 * size + (long)random_below(&random, round % 2 ? 48 : size);
-        char *path =
-            mem_printf("%s/%020lld.log", copy.directory, (long long)(frame / 3 * 3 * STEP));
+        char *path = mem_printf("%s/%020lld.log", copy.directory, (long long)frame / 3 * 3 * STEP);
         FILE *file = fopen(path, "r+");
         cr_assert(file && fseek(file, at, SEEK_SET) == 0);
         int byte = fgetc(file);

@@ -160,7 +160,7 @@ static void compare_with_restart(struct world *world)
 {
     int order[TIMERS], count = 0, number;
     struct task_timers *before = world->timers;
-    for (uint16_t clock = 0; clock < TIMER_CLOCKS; clock++) {
+    for (uint16_t clock = 0; clock < (uint16_t)TIMER_CLOCKS; clock++) {
         while ((number = take(world, clock, INT64_MAX)) >= 0)
             order[count++] = number;
     }

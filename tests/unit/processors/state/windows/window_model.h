@@ -96,7 +96,7 @@ static int model_merge(mr_acc *acc, mr_buf other)
     for (size_t i = 0; i < other.n; i++)
         set |= 1u << other.p[i];
     acc->n = 0;
-    for (char i = 0; i < MODEL_NUMBERS; i++) {
+    for (char i = 0; i < (char)MODEL_NUMBERS; i++) {
         if (set & 1u << i)
             acc->p[acc->n++] = i;
     }
