@@ -189,6 +189,25 @@ static int directory_is_usable(const struct recovery *recovery)
     return 0;
 }
 
+/* Warn of a backup or a data directory that was copied into this directory instead of over it. */
+static void directory_warn_of_nested(const struct recovery *recovery)
+{
+    struct storage *storage = recovery->storage;
+    for (size_t i = 0; i < recovery->files.count; i++) {
+        const char *name = recovery->files.names[i];
+        char *path = mem_printf("%s/%s/" DATA_FORMAT_FILE, storage->dir, name);
+        struct disk_file *file;
+        if (storage->disk->open(recovery->disk, path, DISK_READ, &file) == 0) {
+            storage->disk->close(file);
+            platform_log(storage->platform, LOG_WARNING,
+                "%s starts without any data, although its folder %s has a backup or the data of a "
+                "broker; `millrace storage restore` puts that in place",
+                storage->dir, name);
+        }
+        mem_free(path);
+    }
+}
+
 static int recovery_write_first_checkpoint(struct storage *storage)
 {
     char text[UUID_TEXT_LEN + 1];
@@ -213,6 +232,7 @@ static int directory_create(struct recovery *recovery)
     int status = directory_is_usable(recovery);
     if (status < 0)
         return status;
+    directory_warn_of_nested(recovery);
     if (DURABILITY_RULE(PARENT_SYNC))
         status = disk_sync_parents(disk, storage->dir, storage->lock);
     if (status < 0)

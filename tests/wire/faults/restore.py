@@ -85,6 +85,19 @@ def test_restore_and_its_undoing():
         assert_starts_with(broker, "orders", [b"1", b"2", b"3"])
 
 
+def test_a_relative_backup_that_is_copied_one_level_too_deep():
+    with harness.Broker(SETTINGS) as broker:
+        harness.run(["env", "-C", broker.directory, harness.MILLRACE, "storage", "backup", "monday", "--socket",
+                     broker.socket])
+        broker.stop()
+        shutil.rmtree(broker.data)
+        shutil.copytree(broker.directory / "monday", broker.data / "monday")
+        checked = harness.millrace("storage", "check", "-d", broker.data, check=False)
+        assert checked.returncode == 2 and b"is no data directory" in checked.stderr, checked
+        broker.start()
+        assert "starts without any data, although its folder monday has a backup" in broker.log_text()
+
+
 def test_wrong_directories_are_refused():
     with harness.Broker(SETTINGS) as broker:
         link = broker.directory / "link"

@@ -203,6 +203,8 @@ static int check_run(struct settings *common)
     bool damaged = totals.refused || totals.damages || totals.errors;
     if (status == -EBUSY)
         command_error(common, "%s is in use: stop the broker first", dir);
+    else if (status == -EPROTO)
+        command_error(common, "cannot check %s: it is no data directory of this version", dir);
     else if (status < 0)
         command_error(common, "cannot check %s: %s", dir, strerrordesc_np(-status));
     else if (settings->json)
@@ -235,7 +237,7 @@ static int backup_run(struct settings *common)
 {
     struct process_settings *settings = container_of(common, struct process_settings, settings);
     const char *dir = common->arguments.items[0];
-    char *here = *dir == '/' ? NULL : realpath(".", NULL);
+    char *here = *dir == '/' ? NULL : disk_real_path(".");
     char *path = here ? mem_printf("%s/%s", here, dir) : mem_strdup(dir);
     json_t *response;
     settings->timeout_s = BACKUP_WAIT_S;
