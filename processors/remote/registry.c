@@ -39,7 +39,7 @@ struct registry_entry {
 
 struct registry {
     char *url;            /* without a slash at the end */
-    const char *host;     /* the part of the URL after the password, for messages */
+    char *host;           /* the URL without password and parameters, for messages */
     pthread_mutex_t lock; /* guards what follows */
     struct http_client http;
     const atomic_bool *cancel; /* or NULL */
@@ -100,10 +100,13 @@ int registry_create(const char *url, struct registry **ret, char *error, size_t 
         len--;
     struct registry *registry = mem_zalloc(1, sizeof(*registry));
     registry->url = mem_strndup(url, len);
-    registry->host = registry->url + (host + 3 - url);
-    const char *user_end = strrchr(registry->host, '@');
-    if (user_end)
-        registry->host = user_end + 1;
+    const char *user_end = strrchr(registry->url, '@');
+    host = user_end ? user_end + 1 : registry->url + (host + 3 - url);
+    /* If the '@' is in a parameter, what follows it may be the rest of a secret. */
+    const char *query = strchr(registry->url, '?');
+    if (query && query < host && memchr(query, '=', (size_t)(host - query)))
+        host = "***";
+    registry->host = mem_strndup(host, strcspn(host, "?"));
     registry->schemas.compare = compare_ids;
     CHECK(pthread_mutex_init(&registry->lock, NULL) == 0);
     *ret = registry;
@@ -131,6 +134,7 @@ void registry_destroy(struct registry *registry)
         free_entry(container_of(node, struct registry_entry, node));
     (void)pthread_mutex_destroy(&registry->lock);
     mem_free(registry->url);
+    mem_free(registry->host);
     mem_free(registry);
 }
 

@@ -200,6 +200,17 @@ def test_keys_that_cannot_be_read() -> None:
     assert_hidden(done.stdout + done.stderr, "the log")
 
 
+def test_a_registry_with_a_token_that_cannot_be_read() -> None:
+    with socket.socket() as unused, harness.Broker() as broker:
+        unused.bind(("127.0.0.1", 0))
+        for token in "hush", "x@hush":
+            url = f"http://127.0.0.1:{unused.getsockname()[1]}/?token={token}"
+            done = harness.millrace("sql", "--socket", broker.socket,
+                                    f"CREATE STREAM s WITH (format = 'avro', registry = '{url}')", check=False)
+            assert b"cannot be read" in done.stderr, done
+            assert_hidden(done.stderr, "the error")
+
+
 def test_a_refused_setting_of_a_processor() -> None:
     with harness.Broker() as broker:
         plugin = processors.build("words.c", broker.directory)
