@@ -180,8 +180,8 @@ static int64_t retention_of(const struct sql_statement *statement)
     return sql_interval_text(sql_property(statement, "retention"), &ms) ? ms : -1;
 }
 
-/* Add to the response which properties of the statement have no effect: its topic exists. */
-static void note_unused_properties(
+/* Add to the response where the topic, which exists already, differs from the statement. */
+static void note_differences(
     struct operation *operation, const struct sql_statement *statement, const struct topic *topic)
 {
     int64_t ms = retention_of(statement);
@@ -195,6 +195,12 @@ static void note_unused_properties(
             !partitions  ? "retention has"
             : !retention ? "partitions has"
                          : "partitions and retention have");
+    len = strlen(operation->message);
+    if (statement->table && ms < 0 && (topic->config.cleanup_policy & CLEANUP_DELETE) &&
+        (topic->config.retention_ms >= 0 || topic->config.retention_bytes >= 0))
+        (void)snprintf(operation->message + len, sizeof(operation->message) - len,
+            " The retention of its topic deletes old rows; cleanup.policy=compact would keep "
+            "them.");
 }
 
 void operation_create_topic(struct operation *operation, const struct sql_statement *statement,
@@ -204,7 +210,7 @@ void operation_create_topic(struct operation *operation, const struct sql_statem
     const struct topic *topic = storage_topic(broker->storage, bytes_text(operation->topic));
     if (topic) {
         if (statement)
-            note_unused_properties(operation, statement, topic);
+            note_differences(operation, statement, topic);
         next(operation);
         return;
     }

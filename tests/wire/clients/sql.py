@@ -118,7 +118,9 @@ def test_properties_without_effect_are_named() -> None:
     assert b"partitions and retention have no effect" in said.stdout + said.stderr, said
     said = sql(broker, create + "retention = '7 days', partitions = 1)")
     assert b"no effect" not in said.stdout + said.stderr, said
-    sql(broker, "DROP STREAM late")
+    said = sql(broker, f"DROP STREAM late; CREATE TABLE late (id BIGINT PRIMARY KEY) WITH (topic = '{topic}')")
+    assert b"retention of its topic deletes old rows" in said.stdout + said.stderr, said
+    sql(broker, "DROP TABLE late")
     assert "retention has no effect" not in broker.log_text()
     script = broker.directory / "short.sql"
     script.write_text(f"CREATE STREAM source (id BIGINT) WITH (topic = '{topic}');"
