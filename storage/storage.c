@@ -247,6 +247,8 @@ static int space_min(struct storage *storage)
         min = space.total / 50 < (1 << 30) ? space.total / 50 : 1 << 30;
     writeback_set_space(storage, space.available, min);
     reserve_restore(storage, space.available);
+    if (space.available < min)
+        writeback_disk_full(storage, 0);
     return 0;
 }
 

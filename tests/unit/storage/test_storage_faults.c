@@ -128,6 +128,21 @@ TEST(faults, checks_free_space_before_it_is_used_up)
     storage_test_end(&test);
 }
 
+TEST(faults, a_start_on_a_full_disk_accepts_no_record)
+{
+    struct storage_test test;
+    storage_test_setup(&test);
+    test.config.disk_free_min = 1000000;
+    test.platform.free_bytes = 900000;
+    storage_test_open(&test);
+    struct log *log = storage_test_topic(&test, "t", 1);
+    cr_assert_eq(storage_test_append(&test, log, 1, -1), -ENOSPC);
+    test.platform.free_bytes = UINT64_MAX;
+    storage_test_pass(&test, 2000);
+    cr_assert_eq(storage_test_append(&test, log, 1, -1), 0);
+    storage_test_end(&test);
+}
+
 TEST(faults, keeps_a_minimum_of_free_space)
 {
     struct storage_test test;

@@ -10,14 +10,8 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 import console
 import harness
 
-NO_ROOM = {"disk.free.min.bytes": 10**17, "wal.writeback.age.ms": 10}
+NO_ROOM = {"disk.free.min.bytes": 10**17}
 REFUSED = "is full or has failed"
-
-
-def fill(broker):
-    """The broker looks at the free space when it writes a segment."""
-    harness.millrace("produce", "t", broker=broker, input=b'{"n": 1}\n')
-    harness.wait_until(lambda: "below disk.free.min.bytes" in broker.log_text())
 
 
 def line_with(stream, text):
@@ -27,7 +21,6 @@ def line_with(stream, text):
 
 def test_produce_names_the_refusal():
     with harness.Broker(NO_ROOM) as broker:
-        fill(broker)
         command = [harness.MILLRACE, "produce", "t", "-b", broker.bootstrap]
         waiting = harness.spawn(command, stdin=subprocess.PIPE, stderr=subprocess.PIPE)
         waiting.stdin.write(b"a\n")
@@ -50,7 +43,6 @@ def test_produce_names_the_refusal():
 
 def test_insert_and_the_console_name_the_cause():
     with harness.Broker(NO_ROOM) as broker:
-        fill(broker)
         done = harness.millrace("sql", "--socket", broker.socket,
                                 "CREATE STREAM t (n BIGINT); INSERT INTO t VALUES (2)", check=False)
         assert done.returncode == 1 and b"disk.free.min.bytes" in done.stderr, done.stderr
