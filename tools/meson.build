@@ -50,7 +50,9 @@ subdir('cluster')
 subdir('console')
 subdir('mirror')
 
-install_man('millrace.1', 'millrace.3')
+install_man('manual/millrace.1', 'manual/millrace.3')
+install_subdir('manual', install_dir: get_option('datadir') / 'doc/millrace',
+  exclude_files: ['millrace.1', 'millrace.3'])
 
 test('tidy', files('checks/tidy.py'), suite: 'tidy', protocol: 'tap')
 test('tidy-self-test', files('checks/tidy.py'), args: ['--self-test'], suite: 'tidy', protocol: 'tap')

@@ -33,7 +33,7 @@ def options_of_help(text):
 def man_sections():
     """{title of .Ss: {long name: (letter, value)}}"""
     sections, current = {}, None
-    for line in (harness.ROOT / "tools" / "millrace.1").read_text().splitlines():
+    for line in (harness.ROOT / "tools" / "manual" / "millrace.1").read_text().splitlines():
         if line.startswith(".Ss "):
             current = sections.setdefault(line[4:], {})
         elif line.startswith(".Sh "):
@@ -61,7 +61,7 @@ def test_every_setting_of_a_processor_is_described():
     table = source.partition("common_keys[] = {")[2].partition("};")[0]
     keys = re.findall(r'\{ "([\w.]+)"', table)
     assert len(keys) >= 12, keys
-    pages = [help_of("process load"), (harness.ROOT / "tools" / "manual" / "processors.md").read_text(),
+    pages = [help_of("process load"), (harness.ROOT / "tools" / "manual" / "settings.md").read_text(),
              (harness.ROOT / "processors" / "include" / "millrace" / "processor.h").read_text()]
     for page in pages:
         missing = [key for key in keys if not re.search(rf"(?m)^[ |*`]*{re.escape(key)}\b", page)]
@@ -81,7 +81,7 @@ def test_man_page_and_help_tell_the_same_options():
 def test_man_page_tells_every_option_of_serve():
     text = harness.millrace("serve", "--help").stdout.decode()
     told = set(re.findall(r"^  --([\w-]+)", text, re.M)) - {"help"}
-    page = (harness.ROOT / "tools" / "millrace.1").read_text()
+    page = (harness.ROOT / "tools" / "manual" / "millrace.1").read_text()
     section = page.partition("\n.Ss serve ")[2].partition("\n.Ss ")[0]
     written = set(re.findall(r"^\.It Fl Fl ([\w-]+)", section, re.M))
     assert told and told == written, f"help {told}, man {written}"
@@ -92,6 +92,13 @@ def test_every_command_has_a_section_in_the_man_page():
     for command in LEAVES:
         synopsis = re.match(r"Usage: millrace (.*)", help_of(command)).group(1)
         assert synopsis in titles, f"no '.Ss {synopsis}'"
+
+
+def test_the_synopsis_of_the_man_page_names_every_command():
+    page = (harness.ROOT / "tools" / "manual" / "millrace.1").read_text()
+    forms = [set(form.split()) for form in page.partition(".Sh SYNOPSIS")[2].partition(".Sh ")[0].split(".Nm")]
+    missing = [command for command in LEAVES if not any(form >= set(command.split()) for form in forms)]
+    assert not missing, missing
 
 
 def test_examples_use_options_that_exist():

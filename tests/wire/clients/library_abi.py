@@ -102,9 +102,9 @@ def test_exported_names_only_grow() -> None:
     rows = harness.run(["nm", "-D", "--defined-only", installed().libraries / "libmillrace.so"]).stdout.decode()
     assert {row.split()[-1] for row in rows.splitlines()} == names, rows
     assert set((FIRST / "exports.txt").read_text().split()) <= names
-    page = (harness.ROOT / "tools" / "millrace.3").read_text()
+    page = (harness.ROOT / "tools" / "manual" / "millrace.3").read_text()
     missing = [name for name in names if f".Fn {name.split('@')[0]}" not in page]
-    assert not missing, f"tools/millrace.3 lacks {missing}"
+    assert not missing, f"tools/manual/millrace.3 lacks {missing}"
 
 
 if __name__ == "__main__":

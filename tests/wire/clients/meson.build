@@ -37,6 +37,8 @@ client_tests = {
   'library_abi': 300,
   'login': 300,
   'login_order': 300,
+  'manual_examples': 300,
+  'manual_reference': 300,
   'metrics': 300,
   'mirror': 300,
   'misbehaving': 300,

@@ -83,6 +83,7 @@ def test_install_upgrade_remove_purge() -> None:
         program, *words = re.findall(r"(?m)^ExecStart=(.*)$", unit)[0].split()
         assert (root.path / ENABLED).is_symlink(), "the service is not enabled"
         assert (root.path / "usr/lib/systemd/system/millrace-processor@.service").exists()
+        roots.assert_has_manual(root.path / "usr")
         broker = roots.Installed(root, f"/usr/bin/{program}", *words, user="millrace")
         with broker:
             config = root.path / CONFIG

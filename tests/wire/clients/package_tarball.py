@@ -30,6 +30,7 @@ def test_it_needs_only_glibc() -> None:
     with roots.Root(["libc6"]) as root:
         top = unpack(root)
         assert "glibc" in (root.path / top[1:] / "README").read_text()
+        roots.assert_has_manual(root.path / top[1:])
         with roots.Installed(root, f"{top}/bin/millrace", "serve") as broker:
             broker.words += ("--set", f"listeners=PLAINTEXT://{broker.bootstrap}")
             broker.start()

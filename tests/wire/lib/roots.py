@@ -35,6 +35,13 @@ def build(form: str, directory: pathlib.Path) -> list[pathlib.Path]:
     return sorted(directory.iterdir())
 
 
+def assert_has_manual(prefix: pathlib.Path) -> None:
+    """Check that all pages and pictures of the manual are installed below a prefix."""
+    files = {path.name for path in (harness.ROOT / "tools" / "manual").iterdir()} - {"millrace.1", "millrace.3"}
+    installed = {path.name for path in (prefix / "share" / "doc" / "millrace" / "manual").iterdir()}
+    assert installed == files, installed ^ files
+
+
 def with_dependencies(packages: list[str]) -> list[str]:
     """Return the packages, the essential ones, and all that they depend on."""
     rows = harness.run(["dpkg-query", "-W", "-f",
