@@ -1,66 +1,6 @@
 /*
  * control.h - the control API: HTTP/1.1 with JSON on the Unix socket DIR/control.sock (mode 0600).
- *
- *     GET    /v1/status            version, listeners, counters, storage and memory
- *     GET    /v1/metrics           {"time_ms", "metrics": see metrics_json.h}
- *     GET    /v1/processors        {"processors": [...]}; "config" has no passwords
- *     POST   /v1/processors        {"file", "name"?, "config"?: {key: text}, "replace"?: bool,
- *                                  "trusted"?: bool, "until_end"?: bool, "no_state"?: bool}
- *                                  → 201 {"name"} when it runs
- *     POST   /v1/processors/NAME/skip → 200 {"name", "skipped": number of records}
- *     POST   /v1/processors/NAME/rewind  {"to": "earliest" | "latest" | "offset" | "tail" | "time",
- *                                  "number"?: int, "config"?: {key: text}} → 200 {"name"}
- *     POST   /v1/processors/NAME/query  {"store", "key"?, "prefix"?, "from"?, "to"?, "time"?,
- *                                  "limit"?, "next"?} → 200 {"rows": see state_json.h, "next"}. The
- *                                  rows come in no particular order. If "next" is not null, send it
- *                                  with the same request to get more.
- *     GET    /v1/processors/NAME/tasks → 200 {"loaded": bool, "tasks": [a saved task in base64
- *                                  (processors/loop/saved_task.h), or null], "processors": their
- * names,
- *                                  if NAME is a module with several}
- *     POST   /v1/processors/NAME/tasks  {"tasks"}: replace the tasks of a processor that is not
- *                                  loaded → 200 {"tasks": their number} when they are durable
- *     DELETE /v1/processors/NAME   → 200 {"name"}; ?forget=true also deletes its state;
- *                                  ?forget=state does so, but keeps dead letters
- *     POST   /v1/sql               {"sql", "text"?: bool, "rows"?: int, "memory"?: bytes,
- *                                  "timeout_ms"?: int, "files"?: directory}: execute the first
- *                                  statement of "sql". With "files", it can read files with
- *                                  csv('path') and json_lines('path').
- *                                  → 200 {"columns": [{"name", "type"}], "rows": [[value]],
- *                                  "records": read so far, "skipped": records that did not fit,
- *                                  "reason": of the first of them, "next": ID or null, "end": where
- *                                  the next statement begins, in bytes}, or {"message", "end"},
- *                                  or both. "continuous": the rows of SELECT ... EMIT CHANGES
- *                                  have no end; a page without rows comes after 5 s. With "text",
- *                                  all values are strings or null. Errors also have the place in
- *                                  the text, "at" and "to".
- *     POST   /v1/sql/ID            {"text"?, "rows"?}: the next rows, in the same form
- *     DELETE /v1/sql/ID            → 200: end the query
- *     POST   /v1/topics            {"name", "partitions"?: int, "config"?: {key: text}}
- *                                  → 201 {"name"}
- *     DELETE /v1/topics/NAME       → 200 {"name"}
- *     GET    /v1/users             {"users": [{"name", "credentials": [{"mechanism",
- *                                  "iterations"}]}]}
- *     POST   /v1/users             {"name", "mechanism": "SCRAM-SHA-512", "iterations", "salt",
- *                                  "salted_password"}, the last two in base64: set the password of
- *                                  a user → 201 {"name"}
- *     DELETE /v1/users/NAME        → 200 {"name"}
- *     GET    /v1/acls              {"rules": [{"type": "topic", "name", "pattern": "literal" |
- *                                    "prefixed", "principal": "User:NAME", "host",
- *                                    "operation": "READ", "permission": "ALLOW" | "DENY"}, ...]}
- *     POST   /v1/acls              the same: add these rules → 200 {"rules"}
- *     DELETE /v1/acls              the same, but a rule may lack members: remove all rules with
- *                                    these members → 200 {"rules": those that were removed}
- *     POST   /v1/backup            {"dir"}: copy the data to a directory that does not exist → 201
- *                                  {"dir"}
- *     POST   /v1/time              {"pass_ms"}: with clock=manual, let time pass → 200 {}
- *     POST   /v1/faults            with log.dirs=:memory:, one of → 200 {}
- *                                  {"disk": "full" | "broken" | "free"}
- *                                  {"end": "kill" | "power"}
- *                                  {"api", "lose": "request" | "response", "times"?: int}
- *
- * The response to a request that fails is {"error": text} with a status of 4xx or 5xx. See also
- * http_server.h.
+ * tools/manual/control-api.md describes its requests and responses. See also http_server.h.
  */
 #ifndef BROKER_CONTROL_CONTROL_H
 #define BROKER_CONTROL_CONTROL_H

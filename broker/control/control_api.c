@@ -1,4 +1,4 @@
-/* control_api.c - handles the requests of the control API, which control.h lists. */
+/* control_api.c - handles the requests of the control API. See tools/manual/control-api.md. */
 #include <errno.h>
 #include <stdio.h>
 #include <unistd.h>

@@ -1,5 +1,5 @@
 /* millrace_ask and millrace_pass: the control API without a socket. See
- * broker/control/control.h. */
+ * tools/manual/control-api.md. */
 #include <string.h>
 
 #include "broker/config/json_text.h"

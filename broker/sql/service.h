@@ -52,7 +52,7 @@ struct sql_call {
      * Set it only for a caller that may read all files that the broker can. NULL: refuse them. */
     const char *files;
     /* Called once, on the loop's thread, during the call that started it or later. `status` is one
-     * of HTTP, and `body` the JSON that control.h describes. The function takes over its memory. */
+     * of HTTP, and `body` the JSON of the control API. The function takes over its memory. */
     void (*done)(struct sql_call *call, int status, struct out *body);
     bool gone; /* the client has disconnected: see sql_service_gone */
     /* ---- private ---- */

@@ -1,6 +1,5 @@
 /*
- * processors.h - the stream processors of one broker: load, unload, list and stop them. This is the
- * only header of processors/ that broker/ needs.
+ * processors.h - the stream processors of one broker: load, unload, list and stop them.
  *
  * Call all functions of this header on the thread of the event loop ("the loop's thread"). Plugins
  * are loaded in the work pool, and their code runs on worker threads (workers.h). Results arrive

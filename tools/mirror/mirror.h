@@ -210,8 +210,8 @@ int job_tasks_read(struct mirror *mirror, struct side *side, const char *name, b
 int job_tasks_write(
     struct mirror *mirror, const char *name, const struct job_tasks *tasks) MUST_CHECK;
 void job_tasks_done(struct job_tasks *tasks);
-/* Ask a broker for the tasks of a processor, or the processors of a module: see control.h of the
- * broker. The caller releases *ret. */
+/* Ask a broker for the tasks of a processor, or the processors of a module: see
+ * tools/manual/control-api.md. The caller releases *ret. */
 int job_tasks_ask(struct side *side, const char *name, json_t **ret) MUST_CHECK;
 
 /* ---- jobs.c: moving processors --------------------------------------------------------------- */

@@ -86,8 +86,8 @@ enum {
     MILLRACE_ESYSTEM = -4,
     /* The broker was stopped, or this is a forked child process. */
     MILLRACE_ECLOSED = -5,
-    /* The broker has failed: see Failure. After millrace_commit, the unit can exist when the broker
-     * is opened again, completely or not at all. */
+    /* The broker has failed: see Failure. After millrace_commit, the write batch can exist when the
+     * broker is opened again, completely or not at all. */
     MILLRACE_EFAILED = -6,
     /* Only millrace_close returns this: see there. */
     MILLRACE_ESTUCK = -7,
@@ -179,12 +179,12 @@ int millrace_close(millrace_broker *broker, millrace_error *error);
 /* ---- write ----------------------------------------------------------------------------------- */
 
 enum {
-    /* Return when the records are in the log, before they are durable. A later unit without this
-     * flag, also an empty one, waits for all units before it. */
+    /* Return when the records are in the log, before they are durable. A later write batch without
+     * this flag, also an empty one, waits for all write batches before it. */
     MILLRACE_EARLY = 1,
 };
 
-/* Changes that are made together: all of them, or none, also after a crash. */
+/* A write batch: changes that are made together, all of them or none, also after a crash. */
 typedef struct {
     uint32_t size;
     uint32_t flags;            /* MILLRACE_EARLY */
@@ -194,19 +194,21 @@ typedef struct {
      * records with a null key go to the partitions in turn; MR_OUT_COPY_HEADERS is an error. */
     const mr_out *records;
     size_t count;
-    /* A reader of this broker with a group.id, or NULL. The unit also stores its position after all
-     * records that it has returned, and the group continues there the next time. If `records` are
-     * the results for these records, each is processed exactly once. If the unit fails, the next
-     * millrace_read returns the records after the last stored position again. */
+    /* A reader of this broker with a group.id, or NULL. The write batch also stores its position
+     * after all records that it has returned, and the group continues there the next time. If
+     * `records` are the results for these records, each is processed exactly once. If the write
+     * batch fails, the next millrace_read returns the records after the last stored position
+     * again. */
     millrace_reader *reader;
 } millrace_unit;
 
 /*
- * Commit a unit. Returns 0 when it is as durable as acks=all promises for its topics. timeout_ms
- * limits only the wait for space in the log. Afterwards the call ends with 0 or MILLRACE_EFAILED,
- * however long the disk needs. Units with many records, and several threads that commit at the same
- * time, are faster. A unit can have 5/16 of wal.file.bytes: 5 MiB, or 1.2 MiB with data in memory.
- * Missing topics are created, unless auto.create.topics.enable=false.
+ * Commit a write batch. Returns 0 when it is as durable as acks=all promises for its topics.
+ * timeout_ms limits only the wait for space in the log. Afterwards the call ends with 0 or
+ * MILLRACE_EFAILED, however long the disk needs. Write batches with many records, and several
+ * threads that commit at the same time, are faster. A write batch can have 5/16 of wal.file.bytes:
+ * 5 MiB, or 1.2 MiB with data in memory. Missing topics are created, unless
+ * auto.create.topics.enable=false.
  */
 int millrace_commit(
     millrace_broker *broker, const millrace_unit *unit, int64_t timeout_ms, millrace_error *error);
@@ -217,8 +219,8 @@ int millrace_commit(
  * Open a reader for all partitions of some topics (NULL at the end), also for partitions and topics
  * that are created later. config has keys of Kafka's consumers, with NULL at the end; or it is
  * NULL:
- *   group.id           the name under which units store the position of the reader, which begins
- *                      there. The group may have no other reader and no client. The position
+ *   group.id           the name under which write batches store the position of the reader, which
+ *                      begins there. The group may have no other reader and no client. The position
  *                      expires offsets.retention.minutes after the reader is closed. Default: none
  *   auto.offset.reset  where the reader begins without a stored position: earliest (default) or
  *                      latest. Partitions that are created later are read from their start

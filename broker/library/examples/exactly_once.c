@@ -1,5 +1,5 @@
 /*
- * Writes one bill for each order, also if the program is killed and started again. Each unit has
+ * Writes one bill for each order, also if the program is killed and started again. Each commit has
  * some bills and the position after their orders, so a crash cannot separate them.
  *
  *     ./exactly_once DIRECTORY    # ends when there was no new order for a second

@@ -4,8 +4,8 @@
  * A processor is a shared object with ONE exported function, mr_module_v0, that returns static
  * data: its name, the topics it reads and writes, the state it keeps, and a few callbacks. The
  * broker loads it (`millrace process load FILE.so`) and passes records to it. Everything that the
- * processor then does (records emitted, state changed, input consumed) is committed in units. A
- * unit is the write batch of one step: it is committed completely or not at all. So after a crash
+ * processor then does (records emitted, state changed, input consumed) is committed in write
+ * batches, one for each step. A write batch is committed completely or not at all. So after a crash
  * the outputs are the same as without it.
  *
  *     cc -shared -fPIC -fvisibility=hidden -Wl,-z,defs -I.../include mine.c -o mine.so
@@ -38,8 +38,8 @@
  *             says how long its result is valid. Use malloc for your own memory.
  *   State     Keep everything that must survive in stores. Your own memory (task->self) is only a
  *             cache: it is lost at a restart, and the host may destroy and create the instance at
- *             any time between two callbacks. It always does so after it has undone a unit, or a
- *             record because of a failed effect.
+ *             any time between two callbacks. It always does so after it has undone a write batch,
+ *             or a record because of a failed effect.
  *   Order     Records come in the order of their timestamps, also across partitions and inputs, as
  *             far as they are stored already. A record that arrives later comes later, even if its
  *             timestamp is older. [0.2] Windows and timers that a record makes due come before the
@@ -53,18 +53,18 @@
  *             partitions have reached, except those without new records for a while. Both depend on
  *             the input, not on the clock.
  *   Effects   emit, put, add, win_add, win_merge and timer_set are effects. The task itself sees
- *             them at once. Kafka clients see them only when their unit is committed, together with
- *             the position in the input. An effect that fails is STICKY: whatever the callback then
- *             returns, the unit is undone and the processor stops; `millrace process list` shows
- *             why. So you need not check the results of effects. With the setting `on.error`, the
- *             processor continues after a failure that the data of a record has caused: see BAD
- *             DATA.
+ *             them at once. Kafka clients see them only when their write batch is committed,
+ *             together with the position in the input. An effect that fails is STICKY: whatever the
+ *             callback then returns, the write batch is undone and the processor stops; `millrace
+ *             process list` shows why. So you need not check the results of effects. With the
+ *             setting `on.error`, the processor continues after a failure that the data of a record
+ *             has caused: see BAD DATA.
  *   Never     Never leave a callback by an exception, a panic or longjmp. Never block for long, and
  *             never fork. If a callback makes no progress for `max.record.ms`, the broker logs a
  *             warning; after `record.timeout.ms` it ends the process.
  *   Process   A processor runs in a worker process of the broker. If this process crashes or exits,
- *             the broker starts a new one, which continues after the last committed unit. The
- *             processor can read files and the environment, except for the broker's data and
+ *             the broker starts a new one, which continues after the last committed write batch.
+ *             The processor can read files and the environment, except for the broker's data and
  *             secrets. Writing files, using the network, starting programs and sending signals fail
  *             with EPERM. (If the processor is loaded with --trusted, it runs in the broker's
  *             process, without these limits.)
@@ -135,9 +135,10 @@ extern "C" {
  *             millrace.partition, millrace.offset and millrace.reason (the text given to `fail`).
  *             If it is too large for that topic, its value is left out, or also its key and its own
  *             headers; the header millrace.omitted names what is missing.
- *   MR_RETRY  The whole unit is undone, and the host tries again later: after 100 ms at first, then
- *             after twice as long each time, up to 30 s.
- *   MR_FATAL  The whole unit is undone, and the processor stops with the reason given to `fail`.
+ *   MR_RETRY  The whole write batch is undone, and the host tries again later: after 100 ms at
+ *             first, then after twice as long each time, up to 30 s.
+ *   MR_FATAL  The whole write batch is undone, and the processor stops with the reason given to
+ *             `fail`.
  * Any other value counts as MR_FATAL. MR_DROP and MR_DEAD are for `batch`, [0.2] also for `window`
  * and `timer`. The dead letter of a row or a timer has its key and value and the headers
  * millrace.store (or millrace.timer) and millrace.reason.
@@ -150,7 +151,7 @@ enum { MR_OK = 0, MR_DROP = 1, MR_DEAD = 2, MR_RETRY = -1, MR_FATAL = -2 };
  *              too long, the store has another kind, or the call is not allowed in this callback.
  *   MR_ELIMIT  A limit is exceeded: the record is larger than the output topic accepts
  *              (max.message.bytes), the state is larger than `state.bytes.max`, or the effects of
- *              one record are larger than the largest unit.
+ *              one record are larger than the largest write batch.
  *   MR_ERANGE  A 64-bit counter would overflow.
  *   MR_ELATE   Not an error, and not sticky: the record was too late for every window. win_add and
  *              win_merge changed nothing, and raised the processor's `late` counter.
@@ -204,8 +205,8 @@ typedef struct {
  * Up to 256 records, in the order in which they must be processed. Read them only with mr_next. It
  * raises `next`, so that the host knows the current record, recs[next - 1]: effects and return
  * values belong to it. Never copy `n`, because any host call may lower it: when a window or a timer
- * is due after the current record, or when the unit is full. The other records then come in the
- * next call.
+ * is due after the current record, or when the write batch is full. The other records then come in
+ * the next call.
  */
 typedef struct {
     uint32_t size;
@@ -407,11 +408,11 @@ struct mr_host {
      *     return t->h->fail(t, MR_DEAD, "no such user");
      * Copies at most 200 bytes of `why`. */
     int (*fail)(mr_task *, int verdict, const char *why);
-    /* Writes a line to the broker's log. `level` is one of MR_LOG_*. After 64 lines in one unit,
-     * further lines are only counted; the log shows how many there were. */
+    /* Writes a line to the broker's log. `level` is one of MR_LOG_*. After 64 lines in one write
+     * batch, further lines are only counted; the log shows how many there were. */
     void (*log)(mr_task *, int level, const char *text);
     /* Adds n to the counter `metric`, which `millrace process list --json` shows. A task can have
-     * 32 counters; further names are ignored. When a unit is undone, its counts stay. */
+     * 32 counters; further names are ignored. When a write batch is undone, its counts stay. */
     void (*count)(mr_task *, const char *metric, int64_t n);
 
     /* ---- [0.2] ---- */

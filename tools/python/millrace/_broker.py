@@ -151,7 +151,7 @@ class Broker:
                 self._commit(batch.unit(pointer), timeout_ms)
 
     def _commit(self, unit: _library.Unit, timeout_ms: int) -> None:
-        """Commit a unit. With a timeout of 0, millrace_commit waits for space as long as with -1."""
+        """Commit a write batch. With a timeout of 0, millrace_commit waits for space as long as with -1."""
         for part_ms in _library.timeouts(timeout_ms or -1):
             try:
                 self._use.call("commit", self._use, ctypes.byref(unit), part_ms)

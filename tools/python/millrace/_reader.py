@@ -138,7 +138,7 @@ class Reader:
                 self._free()
 
     def _check_position(self) -> None:
-        """Check that a unit may store the position, which is after all records that C returned."""
+        """Check that a commit may store the position, which is after all records that C returned."""
         self._collect()
         if self._left:
             raise ValueError(f"the program has not taken {len(self._left)} records whose position would be stored, too:"
