@@ -13,6 +13,8 @@
 #include "broker/tls/keystore.h"
 #include "protocol/base/mem.h"
 
+enum { REASON_MAX = 1000 }; /* characters of a reason that an error shows */
+
 /* One key of the file, and where its properties and errors go. */
 struct place {
     const struct client_properties *keys;
@@ -55,7 +57,7 @@ static int read_format(const struct place *place, enum keystore_format *ret_form
         (void)close(fd);
     if (len < 0) {
         const char *reason = strerror(error);
-        return fail(place, place->key->value, reason, (int)strlen(reason));
+        return fail(place, place->key->value, reason, REASON_MAX);
     }
     *ret_format = keystore_format(bytes_of(start, (size_t)len));
     return 0;
@@ -101,7 +103,7 @@ static int add_chain(const struct place *place, const struct keystore *from)
     BIO *file = fd < 0 ? NULL : BIO_new_fd(fd, BIO_NOCLOSE);
     const char *problem = file && write_certificates(file, from) ? NULL : strerror(errno);
     char *path = mem_printf("/proc/self/fd/%d", fd);
-    int status = problem ? fail(place, "", problem, INT32_MAX)
+    int status = problem ? fail(place, "", problem, REASON_MAX)
                          : add(place, "ssl.certificate.location", path);
 
     if (status && fd >= 0)
@@ -159,7 +161,7 @@ static int translate_truststore(struct place *place)
         return add(place, "ssl.ca.location", place->key->value);
     int status = read_store(place, "ssl.truststore.password", text != NULL, &store);
     if (!status && !store.certificates) /* librdkafka would trust the system's authorities */
-        status = fail(place, place->key->value, "there is no certificate to trust", INT32_MAX);
+        status = fail(place, place->key->value, "there is no certificate to trust", REASON_MAX);
     if (!status)
         status = add_certificates(place, "ssl.ca.pem", &store);
     keystore_done(&store);
@@ -174,7 +176,7 @@ static int translate_key_texts(struct place *place)
     int status = read_store(place, "ssl.key.password", true, &store);
 
     if (!status && !store.key)
-        status = fail(place, "", "there is no private key", INT32_MAX);
+        status = fail(place, "", "there is no private key", REASON_MAX);
     if (!status && chain) {
         place->key = chain;
         status = read_store(place, "ssl.key.password", true, &store);
@@ -192,7 +194,7 @@ static int translate_key_file(const struct place *place)
     int status = read_store(place, "ssl.keystore.password", false, &store);
 
     if (!status && !store.key)
-        status = fail(place, place->key->value, "there is no private key", INT32_MAX);
+        status = fail(place, place->key->value, "there is no private key", REASON_MAX);
     else if (!status && keystore_sort(&store, &why))
         status = fail(place, place->key->value, (const char *)why.data, (int)why.len);
     if (!status)
