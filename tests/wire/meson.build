@@ -1,10 +1,87 @@
 # Tests against a real broker process. lib/ is what they import; each also runs by hand, see lib/harness.py. They start
 # before the tests without processes (priority), because they often wait, and run beside each other.
+fs = import('fs')
 wire_env = ['MILLRACE_BUILD=' + meson.project_build_root()]
 wire_programs = [millrace_exe, millrace_client_exe, hashtags]
 
 subdir('faults')
 subdir('clients')
+
+# The command line where it needs no broker.
+foreach path : ['clients/cli_help', 'clients/cli_process', 'clients/completions', 'clients/examples']
+  test(fs.name(path), python, args: files(path + '.py'), suite: 'unit', protocol: 'tap', env: wire_env,
+    depends: wire_programs + example_modules, timeout: 60, priority: 1)
+endforeach
+
+# Name and timeout in seconds. Tests with Kafka's Java clients and tools need KAFKA_LIBS (lib/jvm.py).
+# connect.py, spark_flink.py and other_clients.py, which fetch much, run by hand only.
+client_tests = {
+  'clients/access': 300,
+  'clients/admin_tools': 600,
+  'clients/cli_admin': 300,
+  'clients/cli_bench': 300,
+  'clients/cli_client': 300,
+  'clients/cli_records': 300,
+  'clients/cli_text': 300,
+  'clients/clients': 600,
+  'clients/cluster_fetch': 600,
+  'clients/cluster_produce': 600,
+  'clients/cluster_runner': 600,
+  'clients/console': 300,
+  'clients/console_page': 300,
+  'clients/consumer_groups': 600,
+  'clients/delegation_tokens': 300,
+  'clients/file_ranges': 120,
+  'clients/full_disk': 120,
+  'clients/groups': 600,
+  'clients/hidden_secrets': 300,
+  'clients/image': 300,
+  'clients/kafka_tools': 1200,
+  'clients/library': 900,
+  'clients/library_abi': 300,
+  'clients/login': 300,
+  'clients/login_order': 300,
+  'clients/manual_examples': 300,
+  'clients/manual_reference': 300,
+  'clients/metrics': 300,
+  'clients/mirror': 300,
+  'clients/misbehaving': 300,
+  'clients/network': 300,
+  'clients/package_deb': 300,
+  'clients/package_python': 300,
+  'clients/package_tarball': 300,
+  'clients/process': 300,
+  'clients/process_modules': 300,
+  'clients/process_query': 300,
+  'clients/process_records': 300,
+  'clients/process_run': 300,
+  'clients/process_secrets': 300,
+  'clients/process_test': 300,
+  'clients/quotas': 300,
+  'clients/records': 900,
+  'clients/sasl_ssl': 300,
+  'clients/secure': 300,
+  'clients/shares': 600,
+  'clients/sql': 300,
+  'clients/sql_registry': 300,
+  'clients/streams': 900,
+  'clients/tls': 300,
+  'clients/tls_stores': 300,
+  'clients/tokens': 300,
+  'clients/top': 300,
+  'clients/transactions': 600,
+  'clients/volume': 600,
+}
+# The broker gets from these what it gets from the other tests, so tools/check leaves the suite `commands` out of the
+# build with sanitizers.
+command_tests = ['cli_admin', 'cli_bench', 'cli_client', 'cli_records', 'cluster_fetch', 'cluster_produce',
+  'console_page', 'top', 'volume']
+foreach path, seconds : client_tests
+  name = fs.name(path)
+  test(name, python, args: files(path + '.py'), suite: name in command_tests ? ['wire', 'commands'] : ['wire'],
+    protocol: 'tap', env: wire_env, depends: client_programs + example_modules, timeout: seconds,
+    priority: name == 'kafka_tools' ? 2 : 1) # the longest test starts first
+endforeach
 
 # What Apache Kafka answered to thousands of requests, recorded by oracle/oracle.py.
 test('oracle', python, args: files('oracle/replay.py'), suite: 'wire', protocol: 'tap', env: wire_env,
