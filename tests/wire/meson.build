@@ -17,7 +17,6 @@ endforeach
 # connect.py, spark_flink.py and other_clients.py, which fetch much, run by hand only.
 client_tests = {
   'clients/access': 300,
-  'clients/admin_tools': 600,
   'clients/cli_admin': 300,
   'clients/cli_bench': 300,
   'clients/cli_client': 300,
@@ -36,7 +35,6 @@ client_tests = {
   'clients/groups': 600,
   'clients/hidden_secrets': 300,
   'clients/image': 300,
-  'clients/kafka_tools': 1200,
   'clients/library': 900,
   'clients/library_abi': 300,
   'clients/login': 300,
@@ -64,13 +62,15 @@ client_tests = {
   'clients/shares': 600,
   'clients/sql': 300,
   'clients/sql_registry': 300,
-  'clients/streams': 900,
   'clients/tls': 300,
   'clients/tls_stores': 300,
   'clients/tokens': 300,
   'clients/top': 300,
   'clients/transactions': 600,
   'clients/volume': 600,
+  'jvm/admin_tools': 600,
+  'jvm/kafka_tools': 1200,
+  'jvm/streams': 900,
 }
 # The broker gets from these what it gets from the other tests, so tools/check leaves the suite `commands` out of the
 # build with sanitizers.

@@ -31,7 +31,7 @@ import time
 import typing
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE.parents[1] / "wire" / "lib"), str(HERE.parents[1] / "wire" / "clients"),
+sys.path[:0] = [str(HERE.parents[1] / "wire" / "lib"), str(HERE.parents[1] / "wire" / "jvm"),
                 str(HERE.parent), str(HERE.parent / "compare")]
 import harness
 import processors

@@ -1,5 +1,5 @@
 <!-- The jars that connect.py and spark_flink.py ask for, one profile each:
-     mvn -B -q -f tests/wire/clients/connect/pom.xml -P connect dependency:copy-dependencies -DoutputDirectory=DIR -->
+     mvn -B -q -f tests/wire/jvm/connect/pom.xml -P connect dependency:copy-dependencies -DoutputDirectory=DIR -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>millrace</groupId>
