@@ -8,7 +8,7 @@ subdir('faults')
 subdir('clients')
 
 # The command line where it needs no broker.
-foreach path : ['clients/cli_help', 'clients/cli_process', 'clients/completions', 'clients/examples']
+foreach path : ['commands/cli_help', 'commands/cli_process', 'commands/completions', 'clients/examples']
   test(fs.name(path), python, args: files(path + '.py'), suite: 'unit', protocol: 'tap', env: wire_env,
     depends: wire_programs + example_modules, timeout: 60, priority: 1)
 endforeach
@@ -17,21 +17,13 @@ endforeach
 # connect.py, spark_flink.py and other_clients.py, which fetch much, run by hand only.
 client_tests = {
   'clients/access': 300,
-  'clients/cli_admin': 300,
-  'clients/cli_bench': 300,
-  'clients/cli_client': 300,
-  'clients/cli_records': 300,
-  'clients/cli_text': 300,
   'clients/clients': 600,
   'clients/cluster_fetch': 600,
   'clients/cluster_produce': 600,
   'clients/cluster_runner': 600,
-  'clients/console': 300,
-  'clients/console_page': 300,
   'clients/consumer_groups': 600,
   'clients/delegation_tokens': 300,
   'clients/file_ranges': 120,
-  'clients/full_disk': 120,
   'clients/groups': 600,
   'clients/hidden_secrets': 300,
   'clients/image': 300,
@@ -42,7 +34,6 @@ client_tests = {
   'clients/manual_examples': 300,
   'clients/manual_reference': 300,
   'clients/metrics': 300,
-  'clients/mirror': 300,
   'clients/misbehaving': 300,
   'clients/network': 300,
   'clients/package_deb': 300,
@@ -65,9 +56,18 @@ client_tests = {
   'clients/tls': 300,
   'clients/tls_stores': 300,
   'clients/tokens': 300,
-  'clients/top': 300,
   'clients/transactions': 600,
   'clients/volume': 600,
+  'commands/cli_admin': 300,
+  'commands/cli_bench': 300,
+  'commands/cli_client': 300,
+  'commands/cli_records': 300,
+  'commands/cli_text': 300,
+  'commands/console': 300,
+  'commands/console_page': 300,
+  'commands/full_disk': 120,
+  'commands/mirror': 300,
+  'commands/top': 300,
   'jvm/admin_tools': 600,
   'jvm/kafka_tools': 1200,
   'jvm/streams': 900,
