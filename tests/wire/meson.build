@@ -8,7 +8,7 @@ subdir('faults')
 subdir('clients')
 
 # The command line where it needs no broker.
-foreach path : ['commands/cli_help', 'commands/cli_process', 'commands/completions', 'clients/examples']
+foreach path : ['commands/cli_help', 'commands/cli_process', 'commands/completions', 'processors/examples']
   test(fs.name(path), python, args: files(path + '.py'), suite: 'unit', protocol: 'tap', env: wire_env,
     depends: wire_programs + example_modules, timeout: 60, priority: 1)
 endforeach
@@ -18,9 +18,6 @@ endforeach
 client_tests = {
   'clients/access': 300,
   'clients/clients': 600,
-  'clients/cluster_fetch': 600,
-  'clients/cluster_produce': 600,
-  'clients/cluster_runner': 600,
   'clients/consumer_groups': 600,
   'clients/delegation_tokens': 300,
   'clients/file_ranges': 120,
@@ -34,25 +31,15 @@ client_tests = {
   'clients/manual_examples': 300,
   'clients/manual_reference': 300,
   'clients/metrics': 300,
-  'clients/misbehaving': 300,
   'clients/network': 300,
   'clients/package_deb': 300,
   'clients/package_python': 300,
   'clients/package_tarball': 300,
-  'clients/process': 300,
-  'clients/process_modules': 300,
-  'clients/process_query': 300,
-  'clients/process_records': 300,
-  'clients/process_run': 300,
-  'clients/process_secrets': 300,
-  'clients/process_test': 300,
   'clients/quotas': 300,
   'clients/records': 900,
   'clients/sasl_ssl': 300,
   'clients/secure': 300,
   'clients/shares': 600,
-  'clients/sql': 300,
-  'clients/sql_registry': 300,
   'clients/tls': 300,
   'clients/tls_stores': 300,
   'clients/tokens': 300,
@@ -71,6 +58,19 @@ client_tests = {
   'jvm/admin_tools': 600,
   'jvm/kafka_tools': 1200,
   'jvm/streams': 900,
+  'processors/cluster_fetch': 600,
+  'processors/cluster_produce': 600,
+  'processors/cluster_runner': 600,
+  'processors/misbehaving': 300,
+  'processors/process': 300,
+  'processors/process_modules': 300,
+  'processors/process_query': 300,
+  'processors/process_records': 300,
+  'processors/process_run': 300,
+  'processors/process_secrets': 300,
+  'processors/process_test': 300,
+  'processors/sql': 300,
+  'processors/sql_registry': 300,
 }
 # The broker gets from these what it gets from the other tests, so tools/check leaves the suite `commands` out of the
 # build with sanitizers.
