@@ -16,18 +16,13 @@ endforeach
 # Name and timeout in seconds. Tests with Kafka's Java clients and tools need KAFKA_LIBS (lib/jvm.py).
 # connect.py, spark_flink.py and other_clients.py, which fetch much, run by hand only.
 client_tests = {
-  'clients/access': 300,
   'clients/clients': 600,
   'clients/consumer_groups': 600,
-  'clients/delegation_tokens': 300,
   'clients/file_ranges': 120,
   'clients/groups': 600,
-  'clients/hidden_secrets': 300,
   'clients/image': 300,
   'clients/library': 900,
   'clients/library_abi': 300,
-  'clients/login': 300,
-  'clients/login_order': 300,
   'clients/manual_examples': 300,
   'clients/manual_reference': 300,
   'clients/metrics': 300,
@@ -37,12 +32,7 @@ client_tests = {
   'clients/package_tarball': 300,
   'clients/quotas': 300,
   'clients/records': 900,
-  'clients/sasl_ssl': 300,
-  'clients/secure': 300,
   'clients/shares': 600,
-  'clients/tls': 300,
-  'clients/tls_stores': 300,
-  'clients/tokens': 300,
   'clients/transactions': 600,
   'clients/volume': 600,
   'commands/cli_admin': 300,
@@ -71,6 +61,16 @@ client_tests = {
   'processors/process_test': 300,
   'processors/sql': 300,
   'processors/sql_registry': 300,
+  'security/access': 300,
+  'security/delegation_tokens': 300,
+  'security/hidden_secrets': 300,
+  'security/login': 300,
+  'security/login_order': 300,
+  'security/sasl_ssl': 300,
+  'security/secure': 300,
+  'security/tls': 300,
+  'security/tls_stores': 300,
+  'security/tokens': 300,
 }
 # The broker gets from these what it gets from the other tests, so tools/check leaves the suite `commands` out of the
 # build with sanitizers.
