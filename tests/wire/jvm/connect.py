@@ -1,6 +1,6 @@
 """connect.py - Kafka Connect and MirrorMaker 2 through this broker: standalone and distributed workers, exactly once.
 
-KAFKA_LIBS is a directory with the jars that wire/jvm/connect/pom.xml names, Connect, MirrorMaker and Kafka's tools; without
+KAFKA_LIBS is a directory with the jars that connect/pom.xml names, Connect, MirrorMaker and Kafka's tools; without
 them, or without java, all is skipped. With slf4j-simple among them the workers tell what goes wrong, and are checked.
 CONNECT_LINES: how many lines go through the kills (2000). CONNECT_LOGS: a directory where the workers' logs stay.
 WIRE_BOOTSTRAP=HOST:PORT: what does not kill the broker runs against that one (of num.partitions=1).
@@ -41,7 +41,7 @@ FORBIDDEN = ("UnsupportedVersion", "UNSUPPORTED_VERSION", "does not support", "U
 def need_jars():
     for jar in ("connect-runtime", "connect-file", "connect-mirror"):
         if not LIBS or not glob.glob(f"{LIBS}/{jar}-[0-9]*.jar"):
-            raise harness.Skip(f"KAFKA_LIBS names no directory with Apache Kafka's {jar} (wire/jvm/connect/pom.xml brings it)")
+            raise harness.Skip(f"KAFKA_LIBS names no directory with Apache Kafka's {jar} (connect/pom.xml brings it)")
 
 
 def broker_of(settings=SETTINGS):

@@ -1,6 +1,6 @@
 """spark_flink.py - Spark's and Flink's Kafka connectors through this broker: connect/SparkJobs, connect/FlinkCopy.
 
-SPARK_LIBS and FLINK_LIBS are directories with the jars that wire/jvm/connect/pom.xml names; what is missing is skipped, and
+SPARK_LIBS and FLINK_LIBS are directories with the jars that connect/pom.xml names; what is missing is skipped, and
 all of it without a Java compiler. KILL_ROUNDS: how often things are killed (3). STREAM_LOGS: a directory where the
 logs stay.
 """
@@ -40,7 +40,7 @@ def program(directory, kind, name, *words):
     libs = LIBS[kind]
     if not shutil.which("javac") or not libs or not glob.glob(f"{libs}/{NEEDED[kind]}.jar"):
         raise harness.Skip(f"needs java with its compiler, and in {kind}_LIBS a directory with the jars of "
-                           f"{NEEDED[kind].rstrip('.*-')} (wire/jvm/connect/pom.xml brings them)")
+                           f"{NEEDED[kind].rstrip('.*-')} (connect/pom.xml brings them)")
     classes = pathlib.Path(directory) / "classes"
     if not (classes / f"{name}.class").exists():
         harness.run(["nice", "javac", "-d", classes, "-cp", f"{libs}/*", SOURCES / f"{name}.java"], timeout_s=120)
