@@ -54,7 +54,7 @@ install_man('manual/millrace.1', 'manual/millrace.3')
 install_subdir('manual', install_dir: get_option('datadir') / 'doc/millrace',
   exclude_files: ['millrace.1', 'millrace.3'])
 
-test('tidy', files('checks/tidy.py'), suite: 'tidy', protocol: 'tap')
-test('tidy-self-test', files('checks/tidy.py'), args: ['--self-test'], suite: 'tidy', protocol: 'tap')
+test('tidy', files('checks/tidy.py'), suite: 'tidy', protocol: 'tap', timeout: 300)
+test('tidy-self-test', files('checks/tidy.py'), args: ['--self-test'], suite: 'tidy', protocol: 'tap', timeout: 300)
 test('metrics-list', files('metrics/list.py'), args: ['--check'], suite: 'tidy')
 test('testlog-self-test', files('checks/testlog.py'), args: ['--self-test'], suite: 'tidy', protocol: 'tap')

@@ -235,7 +235,8 @@ unit_test_sources = {
 }
 
 # These take seconds without optimization, so `tools/check quick` leaves them out.
-slow_tests = []
+slow_tests = ['backup', 'changed_texts', 'codec', 'compaction', 'connection', 'delegation_tokens', 'disk', 'finalizer',
+  'handle_produce', 'internal', 'jwt', 'locales', 'log', 'offset_expiry', 'retention', 'scram']
 
 subdir('processors/plugins')
 

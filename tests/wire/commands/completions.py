@@ -23,7 +23,7 @@ CASES = {
 }
 ZSH = """
 _arguments() { for word in "$@"; do print -r -- "${word%%[\\[]*}"; done; }
-_describe() { [[ $1 = -o ]] && shift; print -rl -- ${(P)2%%:*}; }
+_describe() { [[ $1 = -o ]] && shift; print -rl -- ${(P)2%%%%:*}; }
 words=(%s) CURRENT=$#words
 source %s
 """

@@ -10,6 +10,13 @@
 #include "protocol/base/mem.h"
 #include "tests/test.h"
 
+/* LeakSanitizer calls this. glibc does not free its copy of LOCPATH. */
+const char *__lsan_default_suppressions(void);
+const char *__lsan_default_suppressions(void)
+{
+    return "leak:argz_add_sep\n";
+}
+
 /* Compile a locale, and let the process use it. */
 static void use_locale(const char *language, const char *characters)
 {
