@@ -33,6 +33,7 @@
 #include <errno.h>
 
 #include "protocol/base/mem.h"
+#include "protocol/text/c_locale.h"
 #include "storage/recovery/checkpoint_file.h"
 #include "storage/storage_internal.h"
 #include "storage/wal/durability_rules.h"
@@ -354,7 +355,7 @@ static void syncfs_failed(const struct syncfs_job *job)
         platform_log(storage->platform, LOG_WARNING,
             "a write to the file system of %s has failed (%s), possibly that of another program: "
             "checkpoints now sync each file",
-            storage->dir, strerrordesc_np(-job->status));
+            storage->dir, c_strerror(-job->status));
     storage->checkpoint.syncfs_failed = true;
     for (size_t i = 0; i < job->taken_count; i++) {
         struct segment *segment = job->taken[i].segment;

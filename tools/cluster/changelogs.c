@@ -8,6 +8,7 @@
  */
 #include <errno.h>
 
+#include "protocol/text/c_locale.h"
 #include "tools/cluster/worker.h"
 
 enum { TRIM_RECORDS = 10000, TRIM_MS = 5000, BATCHES_KEPT = 4 << 20 };
@@ -60,7 +61,7 @@ static void update_changelog(struct attempt *attempt, size_t index, int64_t log_
         job_log(LOG_WARNING, "%s has no copy of the state until the task starts again: %s",
             snapshot->directory,
             snapshot->error == -EILSEQ ? "the offsets of records are not known"
-                                       : strerrordesc_np(-snapshot->error));
+                                       : c_strerror(-snapshot->error));
         snapshot_done(snapshot);
     }
     store->log_next = changelog->end > store->log_next ? changelog->end : store->log_next;

@@ -19,6 +19,7 @@
 #include <unistd.h>
 
 #include "protocol/base/mem.h"
+#include "protocol/text/c_locale.h"
 #include "protocol/text/terminal.h"
 #include "storage/backup/restore.h"
 #include "storage/disk/disk_parents.h"
@@ -79,7 +80,7 @@ static void text_segment(struct printer *printer, const struct check_segment *se
     if (segment->status < 0)
         terminal_print("  DAMAGED: %s: offsets %" PRId64 " to %" PRId64 ": the file: %s\n",
             printer->log, segment->base_offset, segment->end_offset - 1,
-            strerrordesc_np(-segment->status));
+            c_strerror(-segment->status));
     for (size_t i = 0; i < segment->damage_count; i++) {
         const struct damage *damage = &segment->damages[i];
         terminal_print("  DAMAGED: %s: offsets %" PRId64 " to %" PRId64 " (bytes %" PRIu64
@@ -144,7 +145,7 @@ static void on_segment(void *context, const struct check_segment *segment)
         (json_int_t)segment->size, "records", (json_int_t)segment->records, "batches",
         (json_int_t)segment->batches, "footer", footers[segment->footer], "damaged", damages);
     if (value && segment->status < 0)
-        (void)json_object_set_new(value, "error", json_string(strerrordesc_np(-segment->status)));
+        (void)json_object_set_new(value, "error", json_string(c_strerror(-segment->status)));
     (void)json_array_append_new(printer->segments, value);
 }
 
@@ -206,7 +207,7 @@ static int check_run(struct settings *common)
     else if (status == -EPROTO)
         command_error(common, "cannot check %s: it is no data directory of this version", dir);
     else if (status < 0)
-        command_error(common, "cannot check %s: %s", dir, strerrordesc_np(-status));
+        command_error(common, "cannot check %s: %s", dir, c_strerror(-status));
     else if (settings->json)
         print_report(&printer, dir, &totals, damaged);
     else
@@ -274,7 +275,7 @@ static char *resolve(const struct settings *settings, const char *dir, bool crea
     int status = create ? disk_make_parents(dir) : 0;
     char *real = status ? NULL : disk_real_path(dir);
     if (!real)
-        command_error(settings, "%s: %s", dir, strerrordesc_np(status ? -status : errno));
+        command_error(settings, "%s: %s", dir, c_strerror(status ? -status : errno));
     return real;
 }
 
@@ -288,7 +289,7 @@ static int restore_between(struct storage_settings *settings, const char *backup
     if (status == 0)
         status = disk_plain_create(&disk);
     if (status) {
-        command_error(common, "%s: %s", dir, strerrordesc_np(-status));
+        command_error(common, "%s: %s", dir, c_strerror(-status));
         return EXIT_FAILED;
     }
     status = storage_restore(disk, &config);
