@@ -36,8 +36,7 @@ static int list_directory(
     for (size_t i = 0; i < files.count; i++) {
         if (strchr(files.names[i], '\n'))
             continue; /* not a file of the broker, and a manifest could not name it */
-        mem_grow(listing->names, &listing->capacity, listing->count + 1);
-        listing->names[listing->count++] = mem_printf("%s/%s", name, files.names[i]);
+        listing_add(listing, mem_printf("%s/%s", name, files.names[i]));
     }
     listing_done(&files);
     mem_free(path);
@@ -51,10 +50,8 @@ int data_files_list(struct listing *listing, struct disk *disk, const char *dir)
     for (size_t i = 0; status == 0 && i < entries.count; i++) {
         if (data_is_directory(entries.names[i]))
             status = list_directory(listing, disk, dir, entries.names[i]);
-        if (!data_is_checkpoint(entries.names[i]))
-            continue;
-        mem_grow(listing->names, &listing->capacity, listing->count + 1);
-        listing->names[listing->count++] = mem_strdup(entries.names[i]);
+        else if (data_is_checkpoint(entries.names[i]))
+            listing_add(listing, mem_strdup(entries.names[i]));
     }
     listing_done(&entries);
     return status;
@@ -91,7 +88,7 @@ void data_files_done(struct data_files *files)
 
 /* ---- contents -------------------------------------------------------------------------------- */
 
-static int open_in(
+int data_file_open(
     struct disk *disk, const char *dir, const char *name, int flags, struct disk_file **ret_file)
 {
     char *path = mem_printf("%s/%s", dir, name);
@@ -132,7 +129,7 @@ static int pass_content(
 int data_file_measure(struct data_file *file, struct disk *disk, const char *dir, bool hash)
 {
     struct disk_file *from;
-    int status = open_in(disk, dir, file->name, DISK_READ, &from);
+    int status = data_file_open(disk, dir, file->name, DISK_READ, &from);
     if (status < 0)
         return status;
     status = disk->table->size(from, &file->size);
@@ -145,8 +142,8 @@ int data_file_measure(struct data_file *file, struct disk *disk, const char *dir
 static int copy_content(struct data_copy *copy, struct data_file *file, struct disk_file *from)
 {
     struct disk_file *to;
-    int status =
-        open_in(copy->to, copy->to_dir, file->name, DISK_WRITE | DISK_CREATE | DISK_EXCLUSIVE, &to);
+    int status = data_file_open(
+        copy->to, copy->to_dir, file->name, DISK_WRITE | DISK_CREATE | DISK_EXCLUSIVE, &to);
     if (status < 0)
         return status;
     status = copy->from->table->size(from, &file->size);
@@ -164,7 +161,7 @@ static int copy_content(struct data_copy *copy, struct data_file *file, struct d
 static int copy_file(struct data_copy *copy, const char *name)
 {
     struct disk_file *from;
-    int status = open_in(copy->from, copy->from_dir, name, DISK_READ, &from);
+    int status = data_file_open(copy->from, copy->from_dir, name, DISK_READ, &from);
     if (status < 0)
         return status == -ENOENT ? 0 : status;
     data_files_add(&copy->copied, (struct data_file){ .name = mem_strdup(name) });

@@ -19,6 +19,10 @@ int data_files_list(struct listing *listing, struct disk *disk, const char *dir)
 /* Remove everything in `dir`. Errors are ignored. */
 void data_files_clear(struct disk *disk, const char *dir);
 
+/* Open the file `name` of `dir`. */
+int data_file_open(struct disk *disk, const char *dir, const char *name, int flags,
+    struct disk_file **ret_file) MUST_CHECK;
+
 struct data_file {
     char *name;
     uint64_t size, hash;

@@ -16,14 +16,6 @@ enum { END_LINE_LEN = sizeof("end 0123456789abcdef\n") - 1, MANIFEST_BYTES_MAX =
 
 /* ---- the file -------------------------------------------------------------------------------- */
 
-static int manifest_open(struct disk *disk, const char *dir, int flags, struct disk_file **ret_file)
-{
-    char *path = mem_printf("%s/" MANIFEST_FILE, dir);
-    int status = disk->table->open(disk, path, flags, ret_file);
-    mem_free(path);
-    return status;
-}
-
 static void end_line(const void *text, size_t len, char line[END_LINE_LEN + 1])
 {
     (void)snprintf(
@@ -35,7 +27,8 @@ int manifest_write(const struct data_files *files, struct disk *disk, const char
     struct disk_file *file;
     struct out text = { 0 };
     char end[END_LINE_LEN + 1];
-    int status = manifest_open(disk, dir, DISK_WRITE | DISK_CREATE | DISK_EXCLUSIVE, &file);
+    int status =
+        data_file_open(disk, dir, MANIFEST_FILE, DISK_WRITE | DISK_CREATE | DISK_EXCLUSIVE, &file);
     if (status < 0)
         return status;
     for (size_t i = 0; i < files->count; i++)
@@ -79,7 +72,7 @@ static int manifest_read(struct data_files *files, struct disk *disk, const char
     struct disk_file *file;
     uint64_t size;
     size_t len = 0;
-    int status = manifest_open(disk, dir, DISK_READ, &file);
+    int status = data_file_open(disk, dir, MANIFEST_FILE, DISK_READ, &file);
     if (status < 0)
         return status;
     status = disk->table->size(file, &size);

@@ -60,11 +60,9 @@ static bool has_data(const struct listing *entries)
 static int lock_directory(
     const struct restore *restore, const char *dir, int flags, struct disk_file **ret_lock)
 {
-    char *path = mem_printf("%s/lock", dir);
-    int status = restore->disk->table->open(restore->disk, path, flags, ret_lock);
+    int status = data_file_open(restore->disk, dir, "lock", flags, ret_lock);
     if (status == 0)
         status = restore->disk->table->lock(*ret_lock);
-    mem_free(path);
     if (status == -EBUSY)
         return say(restore, status, "%s is in use: stop the broker first", dir);
     return say_errno(restore, status, "lock", dir);

@@ -3,11 +3,15 @@
 
 #include "protocol/base/mem.h"
 
-static void add_name(void *context, const char *name)
+void listing_add(struct listing *listing, char *name)
 {
-    struct listing *listing = context;
     mem_grow(listing->names, &listing->capacity, listing->count + 1);
-    listing->names[listing->count++] = mem_strdup(name);
+    listing->names[listing->count++] = name;
+}
+
+static void add_name(void *listing, const char *name)
+{
+    listing_add(listing, mem_strdup(name));
 }
 
 int listing_read(struct listing *listing, struct disk *disk, const char *path)

@@ -12,6 +12,8 @@ struct listing {
     size_t count, capacity;
 };
 
+/* Add a name, which the listing frees. */
+void listing_add(struct listing *listing, char *name);
 /* Add the names in a directory, in any order. Returns 0 or -errno. Call listing_done in any
  * case. */
 int listing_read(struct listing *listing, struct disk *disk, const char *path);
