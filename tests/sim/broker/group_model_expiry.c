@@ -15,6 +15,7 @@
  */
 #include <inttypes.h>
 
+#include "protocol/base/numbers.h"
 #include "tests/sim/broker/cluster.h"
 #include "tests/sim/broker/sim_clients.h"
 
@@ -25,11 +26,6 @@ enum { LOOK_MS = 1000 };
 static int64_t now_ms(const struct sim_cluster *cluster)
 {
     return sim_true_ms(&cluster->server.sim);
-}
-
-static int64_t later_of(int64_t a, int64_t b)
-{
-    return a > b ? a : b;
 }
 
 /* ---- known times ---- */
@@ -101,7 +97,7 @@ static int64_t over_ms(const struct sim_cluster *cluster, const struct group_mod
     if (note->keep_ms >= 0)
         return since_ms + note->keep_ms;
     if (!group->choosy && since_ms >= group->lapsed_ms)
-        since_ms = later_of(since_ms, group->seen_ms);
+        since_ms = int64_max(since_ms, group->seen_ms);
     return since_ms + cluster->group_model.retention_ms;
 }
 
