@@ -99,7 +99,7 @@ def test_all_commands_and_options_remain() -> None:
 
     for listing in files("help.txt"):
         pages = re.split(r"^# millrace ?(.*)\n", listing.read_text(), flags=re.MULTILINE)[1:]
-        assert pages, listing
+        assert any(options(page) for page in pages[1::2]), listing
         for command, page in zip(pages[::2], pages[1::2]):
             gone = options(page) - options(harness.millrace(*command.split(), "--help").stdout.decode())
             assert not gone, (listing, command, gone)
