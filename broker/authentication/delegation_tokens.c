@@ -114,7 +114,7 @@ bool delegation_tokens_find_valid(
 {
     uint64_t lsn;
     int64_t now_ms = clock_wall_ms(tokens->broker->platform->clock);
-    /* Of a token from the future, nobody knows whether it has expired. */
+    /* If the clock is behind the time of issue, the token may have expired. */
     return delegation_tokens_find(tokens, bytes_text(id), ret, &lsn) &&
            ret->issued_ms <= now_ms + CLOCK_FUTURE_MAX_MS &&
            !delegation_token_has_expired(ret, now_ms) && bytes_equal_text(ret->owner.type, "User");

@@ -135,7 +135,7 @@ static void produce_fail_row(
     row->error_message = message;
 }
 
-/* Returns the message for an error of the storage: a text if its code does not tell the cause. */
+/* Returns the message for an error of the storage: a text if its code does not name the cause. */
 static struct bytes produce_message_of(const struct request *request, int status)
 {
     return status == -ENOSPC ? bytes_text(storage_error_text(request->broker->storage, status))

@@ -3,7 +3,7 @@
  *
  * A file has an optional MAC, and safes, each of which may be encrypted. A safe has bags with a key
  * or a certificate. PKCS12_parse is of no use here: it has one password for everything, and does
- * not tell which certificates are trusted.
+ * not report which certificates are trusted.
  *
  * Java trusts the certificates with the attribute trustedKeyUsage, and the certificate of each key.
  * Without a password it checks no MAC, and skips the encrypted safes. A file of OpenSSL that has

@@ -1,5 +1,5 @@
 /* See tls_hello.h. Without read-ahead, OpenSSL handles each record before it reads the next one. So
- * its state at a read tells whether a ClientHello begins. */
+ * its state during a read shows whether the bytes are the start of a ClientHello. */
 #include "broker/tls/tls_hello.h"
 
 #include <openssl/err.h>

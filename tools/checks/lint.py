@@ -3,7 +3,7 @@
 
 `rules` checks everything but the paths through a function, in the product and its tests. `analyzer` follows these
 paths in the product, which takes several times as long. A file that was clean is not checked again until the
-build compiles it anew, or the rules change (stamps in BUILD_DIR/lint). Findings go to stdout,
+build recompiles it, or the rules change (stamps in BUILD_DIR/lint). Findings go to stdout,
 "PASSED FAILED 0" (files) to descriptor 3.
 """
 

@@ -83,7 +83,7 @@ static void row_check(struct sim_client *client, struct metadata_call *call,
             error_name(row->error_code));
 }
 
-static void told(struct sim_client *client, struct sim_call *base, void *body)
+static void metadata_received(struct sim_client *client, struct sim_call *base, void *body)
 {
     struct metadata_call *call = container_of(base, struct metadata_call, call);
     struct sim_cluster *cluster = client->cluster;
@@ -133,6 +133,6 @@ void sim_metadata_ask(struct sim_client *client, int slot, bool create)
         for (int p = 0; topic && p < LEDGER_PARTITIONS_MAX; p++)
             floor->epochs[p] = topic->logs[p].epoch;
     }
-    call->call.answered = told;
+    call->call.answered = metadata_received;
     client_send(client, &call->call, API_METADATA, version, &request, false);
 }

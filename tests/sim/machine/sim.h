@@ -118,7 +118,7 @@ void sim_restart(struct sim *sim);
 void sim_jump(struct sim *sim, int64_t by_ms);
 /* Correct the wall clock if it is wrong; otherwise set it to 1970, or decades ahead. From now on,
  * each restart may also set it to 1970 or correct it. No process starts with a clock that is ahead,
- * because it could not tell this from time that has passed. */
+ * because it could not distinguish this from time that has passed. */
 void sim_disturb_clock(struct sim *sim);
 /* Correct the wall clock, and let restarts keep it. */
 void sim_calm_clock(struct sim *sim);

@@ -40,7 +40,7 @@ def make_stores(place):
 
 
 def trusted_by_broker(place, name, password):
-    """Return the subjects that a broker with this truststore tells its clients, or its reason not to start."""
+    """Return the CA names that a broker with this truststore sends to clients, or the error of its start."""
     settings = {"ssl.client.auth": "required", "ssl.truststore.location": place / name,
                 **({"ssl.truststore.password": password} if password else {})}
     with harness.Broker({"listeners": f"SSL://127.0.0.1:{harness.free_port()}",

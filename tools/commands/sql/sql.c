@@ -163,8 +163,8 @@ static void write_workbook(void *context, struct bytes data)
     (void)terminal_data(data); /* command_main reports an error */
 }
 
-/* End the workbook after the statements, and return the exit code. After an error it has no end, so
- * that nobody takes it for the whole result. Ctrl-C is the usual end of a continuous query. */
+/* End the workbook after the statements, and return the exit code. After an error the file stays
+ * invalid, because its rows are incomplete. Ctrl-C is the usual end of a continuous query. */
 static int close_workbook(const struct settings *base, struct workbook *book, int code)
 {
     if (code == EXIT_DONE || code == EXIT_INTERRUPTED)
