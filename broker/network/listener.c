@@ -354,7 +354,6 @@ static int add_port(struct listener *listener, const struct addrinfo *info, bool
 static int add_ports(struct listener *listener, const struct addrinfo *infos, bool dual)
 {
     int status = -EADDRNOTAVAIL;
-    listener->ports = mem_zalloc(PORTS_MAX, sizeof(*listener->ports));
     for (const struct addrinfo *info = infos; info; info = info->ai_next) {
         if (info->ai_family != AF_INET && info->ai_family != AF_INET6)
             continue;
@@ -378,6 +377,8 @@ static int listener_bind(struct listener *listener)
     struct addrinfo hints = { .ai_socktype = SOCK_STREAM, .ai_flags = AI_PASSIVE }, *infos = NULL;
     bool dual = !*config->host || strcmp(config->host, "::") == 0;
     const char *host = dual ? "::" : config->host;
+    /* A failed allocation does not return, so it must come before libc allocates `infos`. */
+    listener->ports = mem_zalloc(PORTS_MAX, sizeof(*listener->ports));
     int failed = getaddrinfo(host, NULL, &hints, &infos);
     if (failed) {
         locale_t locale = c_locale_begin();
@@ -390,7 +391,6 @@ static int listener_bind(struct listener *listener)
     int status = add_ports(listener, infos, dual);
     freeaddrinfo(infos);
     if (status == -EADDRNOTAVAIL && dual && !getaddrinfo("0.0.0.0", NULL, &hints, &infos)) {
-        mem_free(listener->ports);
         listener->port_count = 0;
         status = add_ports(listener, infos, true);
         freeaddrinfo(infos);
