@@ -494,6 +494,7 @@ int server_open(struct server *server, const struct server_options *options)
         metrics_listener_close(&server->metrics);
         close_handles(server);
         (void)uv_run(&server->loop, UV_RUN_DEFAULT);
+        work_threads_done(&server->work); /* an open broker has started jobs that use its memory */
         free_parts(server);
     }
     return status;

@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "broker/library/library.h"
+#include "tests/level.h"
 #include "tests/test.h"
 
 enum { SAMPLE = 12, RECORDS = 6 };
@@ -263,7 +264,7 @@ static int every_nth(int total)
 {
     const char *every = getenv("MILLRACE_EVERY");
     cr_assert(total > SAMPLE, "the linker has not replaced malloc");
-    return every ? atoi(every) : total / SAMPLE + 1;
+    return every ? atoi(every) : level_is_long() ? 1 : total / SAMPLE + 1;
 }
 
 static void try_allocations(bool all_after)
