@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "processors/engine/processor.h"
-#include "protocol/base/fields.h"
+#include "protocol/base/cursor_sized.h"
 #include "protocol/base/mem.h"
 
 enum { PARTS_VERSION = 1 };
@@ -20,31 +20,31 @@ static char *parts_key(const char *instance)
     return mem_printf("/%s", instance);
 }
 
-/* Return the stored parts of an instance, after the version. `failed`: there are none. */
-static struct fields stored_parts(const struct processors *owner, const char *instance)
+/* Return the stored parts of an instance, after the version. Sets `bad` if there are none. */
+static struct cursor stored_parts(const struct processors *owner, const char *instance)
 {
     char *key = parts_key(instance);
     struct bytes value;
-    struct fields parts = { { NULL, 0 }, true };
+    struct cursor parts = { .bad = true };
     if (store_get(owner->storage, STORE_TASK, bytes_text(key), &value, NULL))
-        parts = fields_of(value);
-    parts.failed |= field_get8(&parts) != PARTS_VERSION;
+        parts = cursor_of(value);
+    parts.bad |= cursor_u8(&parts) != PARTS_VERSION;
     mem_free(key);
     return parts;
 }
 
-static bool next_part(struct fields *parts, struct instance_part *ret)
+static bool next_part(struct cursor *parts, struct instance_part *ret)
 {
-    *ret = (struct instance_part){ .kind = (enum instance_part_kind)field_get8(parts) };
-    ret->name = field_get_bytes(parts);
-    return !parts->failed && ret->name.data;
+    *ret = (struct instance_part){ .kind = (enum instance_part_kind)cursor_u8(parts) };
+    ret->name = cursor_sized(parts);
+    return !parts->bad && ret->name.data;
 }
 
 bool instance_each_part(const struct processors *owner, const char *instance,
     bool (*each)(void *context, const struct instance_part *part), void *context)
 {
-    struct fields parts = stored_parts(owner, instance);
-    bool exists = !parts.failed;
+    struct cursor parts = stored_parts(owner, instance);
+    bool exists = !parts.bad;
     struct instance_part part;
     while (next_part(&parts, &part) && each(context, &part))
         ;
@@ -71,19 +71,19 @@ static void add_part(const struct processors *owner, const char *instance,
     (void)instance_each_part(owner, instance, compare_part, &search);
     if (search.found)
         return;
-    field_put8(value, (uint8_t)kind);
-    field_put_text(value, name);
+    out_u8(value, (uint8_t)kind);
+    out_sized_text(value, name);
 }
 
 void instance_save_parts(
     const struct change *change, const char *instance, struct write_batch *writes)
 {
     const struct processors *owner = change->owner;
-    struct fields old = stored_parts(owner, instance);
+    struct cursor old = stored_parts(owner, instance);
     struct out value = { 0 };
-    field_put8(&value, PARTS_VERSION);
-    if (!old.failed)
-        out_bytes(&value, old.left.data, old.left.len);
+    out_u8(&value, PARTS_VERSION);
+    if (!old.bad)
+        out_bytes(&value, old.at, old.left);
     size_t before = value.len;
     list_foreach (node, &owner->processors) {
         const struct processor *p = list_entry(node, struct processor, link);

@@ -4,7 +4,7 @@
  *
  *     u32 type | u32 length of head | u32 length of data | head | data
  *
- * `head` has encoded fields (fields.h), `data` has record batches. They are apart, so that record
+ * `head` has fields (cursor_sized.h), `data` has record batches. They are apart, so that record
  * batches are received directly into the memory in which they stay. The functions block. They
  * return 0 or -errno; -ECONNRESET means that the other process has ended.
  */

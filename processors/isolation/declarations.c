@@ -11,7 +11,7 @@
 
 #include "processors/plugin/module.h"
 #include "processors/plugin/settings.h"
-#include "protocol/base/fields.h"
+#include "protocol/base/cursor_sized.h"
 
 enum {
     LIST_MAX = 1024,      /* no list can be longer; module_check knows the exact limits */
@@ -23,60 +23,60 @@ enum {
 static void write_input(struct out *out, const void *declaration)
 {
     const mr_in_decl *input = declaration;
-    field_put16(out, input->role);
-    field_put16(out, input->store);
-    field_put32(out, input->flags);
-    field_put_text(out, input->topic);
+    out_u16(out, input->role);
+    out_u16(out, input->store);
+    out_u32(out, input->flags);
+    out_sized_text(out, input->topic);
 }
 
 static void write_output(struct out *out, const void *declaration)
 {
     const mr_out_decl *output = declaration;
-    field_put32(out, output->flags);
-    field_put32(out, (uint32_t)output->partitions);
-    field_put_text(out, output->topic);
+    out_u32(out, output->flags);
+    out_u32(out, (uint32_t)output->partitions);
+    out_sized_text(out, output->topic);
 }
 
 static void write_store(struct out *out, const void *declaration)
 {
     const mr_store_decl *store = declaration;
-    field_put16(out, store->kind);
-    field_put16(out, store->version);
-    field_put16(out, store->window);
-    field_put32(out, store->flags);
-    field_put64(out, store->ttl_ms);
-    field_put8(out, store->merge != NULL);
-    field_put_text(out, store->name);
+    out_u16(out, store->kind);
+    out_u16(out, store->version);
+    out_u16(out, store->window);
+    out_u32(out, store->flags);
+    out_u64(out, store->ttl_ms);
+    out_u8(out, store->merge != NULL);
+    out_sized_text(out, store->name);
 }
 
 static void write_window(struct out *out, const void *declaration)
 {
     const mr_win_decl *window = declaration;
-    field_put16(out, window->kind);
-    field_put16(out, window->emit);
-    field_put64(out, window->size_ms);
-    field_put64(out, window->step_ms);
-    field_put64(out, window->grace_ms);
-    field_put64(out, window->every_ms);
-    field_put64(out, window->top);
-    field_put_text(out, window->name);
+    out_u16(out, window->kind);
+    out_u16(out, window->emit);
+    out_u64(out, window->size_ms);
+    out_u64(out, window->step_ms);
+    out_u64(out, window->grace_ms);
+    out_u64(out, window->every_ms);
+    out_u64(out, window->top);
+    out_sized_text(out, window->name);
 }
 
 static void write_conf(struct out *out, const void *declaration)
 {
     const mr_conf_decl *conf = declaration;
-    field_put16(out, conf->type);
-    field_put16(out, conf->flags);
-    field_put_text(out, conf->key);
-    field_put_text(out, conf->dflt);
-    field_put_text(out, conf->help);
+    out_u16(out, conf->type);
+    out_u16(out, conf->flags);
+    out_sized_text(out, conf->key);
+    out_sized_text(out, conf->dflt);
+    out_sized_text(out, conf->help);
 }
 
 static void write_list(
     struct out *out, const void *const *list, void (*write)(struct out *, const void *))
 {
     size_t count = settings_list_count(list);
-    field_put32(out, (uint32_t)count);
+    out_u32(out, (uint32_t)count);
     for (size_t i = 0; i < count; i++)
         write(out, list[i]);
 }
@@ -93,11 +93,11 @@ static uint8_t has_callbacks(const mr_processor *processor)
 static void write_processor(struct out *out, const void *declaration)
 {
     const mr_processor *processor = declaration;
-    field_put32(out, processor->flags);
-    field_put_text(out, processor->name);
-    field_put_text(out, processor->version);
-    field_put_text(out, processor->help);
-    field_put8(out, has_callbacks(processor));
+    out_u32(out, processor->flags);
+    out_sized_text(out, processor->name);
+    out_sized_text(out, processor->version);
+    out_sized_text(out, processor->help);
+    out_u8(out, has_callbacks(processor));
     write_list(out, (const void *const *)processor->inputs, write_input);
     write_list(out, (const void *const *)processor->outputs, write_output);
     write_list(out, (const void *const *)processor->stores, write_store);
@@ -107,46 +107,46 @@ static void write_processor(struct out *out, const void *declaration)
 
 void declarations_write(const mr_module *module, struct out *out)
 {
-    field_put_text(out, module->name);
-    field_put_text(out, module->version);
-    field_put_text(out, module->license);
-    field_put16(out, module->major);
-    field_put16(out, module->minor);
-    field_put16(out, module->needs_minor);
+    out_sized_text(out, module->name);
+    out_sized_text(out, module->version);
+    out_sized_text(out, module->license);
+    out_u16(out, module->major);
+    out_u16(out, module->minor);
+    out_u16(out, module->needs_minor);
     write_list(out, (const void *const *)module->processors, write_processor);
 }
 
 /* ---- reading --------------------------------------------------------------------------------- */
 
 struct source {
-    struct fields fields;
+    struct cursor fields;
     struct arena *arena;
 };
 
-/* Copy a declaration into the arena. Returns NULL, and sets `failed`, if the arena is full. */
+/* Copy a declaration into the arena. Returns NULL, and sets `bad`, if the arena is full. */
 static const void *keep(struct source *from, const void *declaration, size_t size)
 {
     void *copy = arena_copy(from->arena, declaration, size);
-    from->fields.failed |= !copy;
+    from->fields.bad |= !copy;
     return copy;
 }
 
 static const void *read_input(struct source *from)
 {
     mr_in_decl input = { .size = sizeof(input) };
-    input.role = field_get16(&from->fields);
-    input.store = field_get16(&from->fields);
-    input.flags = field_get32(&from->fields);
-    input.topic = field_get_text(&from->fields, from->arena);
+    input.role = cursor_u16(&from->fields);
+    input.store = cursor_u16(&from->fields);
+    input.flags = cursor_u32(&from->fields);
+    input.topic = cursor_sized_text(&from->fields, from->arena);
     return keep(from, &input, sizeof(input));
 }
 
 static const void *read_output(struct source *from)
 {
     mr_out_decl output = { .size = sizeof(output) };
-    output.flags = field_get32(&from->fields);
-    output.partitions = (int32_t)field_get32(&from->fields);
-    output.topic = field_get_text(&from->fields, from->arena);
+    output.flags = cursor_u32(&from->fields);
+    output.partitions = cursor_i32(&from->fields);
+    output.topic = cursor_sized_text(&from->fields, from->arena);
     return keep(from, &output, sizeof(output));
 }
 
@@ -158,49 +158,49 @@ static int merge_elsewhere(mr_acc *acc, mr_buf other) MR_CB
 static const void *read_store(struct source *from)
 {
     mr_store_decl store = { .size = sizeof(store) };
-    store.kind = field_get16(&from->fields);
-    store.version = field_get16(&from->fields);
-    store.window = field_get16(&from->fields);
-    store.flags = field_get32(&from->fields);
-    store.ttl_ms = field_get64(&from->fields);
-    if (field_get8(&from->fields))
+    store.kind = cursor_u16(&from->fields);
+    store.version = cursor_u16(&from->fields);
+    store.window = cursor_u16(&from->fields);
+    store.flags = cursor_u32(&from->fields);
+    store.ttl_ms = cursor_i64(&from->fields);
+    if (cursor_u8(&from->fields))
         store.merge = merge_elsewhere;
-    store.name = field_get_text(&from->fields, from->arena);
+    store.name = cursor_sized_text(&from->fields, from->arena);
     return keep(from, &store, sizeof(store));
 }
 
 static const void *read_window(struct source *from)
 {
     mr_win_decl window = { .size = sizeof(window) };
-    window.kind = field_get16(&from->fields);
-    window.emit = field_get16(&from->fields);
-    window.size_ms = field_get64(&from->fields);
-    window.step_ms = field_get64(&from->fields);
-    window.grace_ms = field_get64(&from->fields);
-    window.every_ms = field_get64(&from->fields);
-    window.top = field_get64(&from->fields);
-    window.name = field_get_text(&from->fields, from->arena);
+    window.kind = cursor_u16(&from->fields);
+    window.emit = cursor_u16(&from->fields);
+    window.size_ms = cursor_i64(&from->fields);
+    window.step_ms = cursor_i64(&from->fields);
+    window.grace_ms = cursor_i64(&from->fields);
+    window.every_ms = cursor_i64(&from->fields);
+    window.top = cursor_i64(&from->fields);
+    window.name = cursor_sized_text(&from->fields, from->arena);
     return keep(from, &window, sizeof(window));
 }
 
 static const void *read_conf(struct source *from)
 {
     mr_conf_decl conf = { .size = sizeof(conf) };
-    conf.type = field_get16(&from->fields);
-    conf.flags = field_get16(&from->fields);
-    conf.key = field_get_text(&from->fields, from->arena);
-    conf.dflt = field_get_text(&from->fields, from->arena);
-    conf.help = field_get_text(&from->fields, from->arena);
+    conf.type = cursor_u16(&from->fields);
+    conf.flags = cursor_u16(&from->fields);
+    conf.key = cursor_sized_text(&from->fields, from->arena);
+    conf.dflt = cursor_sized_text(&from->fields, from->arena);
+    conf.help = cursor_sized_text(&from->fields, from->arena);
     return keep(from, &conf, sizeof(conf));
 }
 
 /* Read a list into an array that ends with NULL. */
 static const void *read_list(struct source *from, const void *(*read)(struct source *))
 {
-    size_t count = field_get_count(&from->fields, DECLARATION_SIZE, LIST_MAX);
+    size_t count = cursor_count_max(&from->fields, DECLARATION_SIZE, LIST_MAX);
     const void **list = arena_alloc(from->arena, (count + 1) * sizeof(*list));
-    from->fields.failed |= !list;
-    for (size_t i = 0; i < count && !from->fields.failed; i++)
+    from->fields.bad |= !list;
+    for (size_t i = 0; i < count && !from->fields.bad; i++)
         list[i] = read(from);
     return list;
 }
@@ -239,11 +239,11 @@ static int migrate_elsewhere(
 static const void *read_processor(struct source *from)
 {
     mr_processor processor = { .size = sizeof(processor), .batch = batch_elsewhere };
-    processor.flags = field_get32(&from->fields);
-    processor.name = field_get_text(&from->fields, from->arena);
-    processor.version = field_get_text(&from->fields, from->arena);
-    processor.help = field_get_text(&from->fields, from->arena);
-    uint8_t has = field_get8(&from->fields);
+    processor.flags = cursor_u32(&from->fields);
+    processor.name = cursor_sized_text(&from->fields, from->arena);
+    processor.version = cursor_sized_text(&from->fields, from->arena);
+    processor.help = cursor_sized_text(&from->fields, from->arena);
+    uint8_t has = cursor_u8(&from->fields);
     processor.window = has & HAS_WINDOW ? window_elsewhere : NULL;
     processor.timer = has & HAS_TIMER ? timer_elsewhere : NULL;
     processor.end = has & HAS_END ? end_elsewhere : NULL;
@@ -258,15 +258,15 @@ static const void *read_processor(struct source *from)
 
 int declarations_read(struct bytes bytes, struct arena *arena, const mr_module **ret)
 {
-    struct source from = { fields_of(bytes), arena };
+    struct source from = { cursor_of(bytes), arena };
     mr_module module = { .magic = MR_MAGIC, .size = sizeof(module) };
-    module.name = field_get_text(&from.fields, arena);
-    module.version = field_get_text(&from.fields, arena);
-    module.license = field_get_text(&from.fields, arena);
-    module.major = field_get16(&from.fields);
-    module.minor = field_get16(&from.fields);
-    module.needs_minor = field_get16(&from.fields);
+    module.name = cursor_sized_text(&from.fields, arena);
+    module.version = cursor_sized_text(&from.fields, arena);
+    module.license = cursor_sized_text(&from.fields, arena);
+    module.major = cursor_u16(&from.fields);
+    module.minor = cursor_u16(&from.fields);
+    module.needs_minor = cursor_u16(&from.fields);
     module.processors = read_list(&from, read_processor);
     *ret = keep(&from, &module, sizeof(module));
-    return fields_end(&from.fields);
+    return cursor_end(&from.fields);
 }

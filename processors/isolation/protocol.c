@@ -15,67 +15,67 @@ enum {
 
 void message_load_write(const struct message_load *load, struct out *out)
 {
-    field_put32(out, PROTOCOL_VERSION);
-    field_put_text(out, load->path);
-    field_put_text(out, load->file);
-    field_put64(out, load->memory_max);
-    field_put_bytes(out, bytes_or_empty(load->secrets));
+    out_u32(out, PROTOCOL_VERSION);
+    out_sized_text(out, load->path);
+    out_sized_text(out, load->file);
+    out_u64(out, load->memory_max);
+    out_sized(out, bytes_or_empty(load->secrets));
 }
 
 int message_load_read(struct bytes bytes, struct arena *arena, struct message_load *ret)
 {
-    struct fields from = fields_of(bytes);
-    uint32_t version = field_get32(&from);
-    if (!from.failed && version != PROTOCOL_VERSION)
+    struct cursor from = cursor_of(bytes);
+    uint32_t version = cursor_u32(&from);
+    if (!from.bad && version != PROTOCOL_VERSION)
         return -EPROTO;
-    ret->path = field_get_text(&from, arena);
-    ret->file = field_get_text(&from, arena);
-    ret->memory_max = field_get64(&from);
-    ret->secrets = field_get_bytes(&from);
+    ret->path = cursor_sized_text(&from, arena);
+    ret->file = cursor_sized_text(&from, arena);
+    ret->memory_max = cursor_i64(&from);
+    ret->secrets = cursor_sized(&from);
     if (ret->secrets.len && ret->secrets.data[ret->secrets.len - 1])
         return -EBADMSG;
-    return ret->path && ret->file && ret->memory_max >= 0 ? fields_end(&from) : -EBADMSG;
+    return ret->path && ret->file && ret->memory_max >= 0 ? cursor_end(&from) : -EBADMSG;
 }
 
 void message_choose_write(const struct message_choose *choose, struct out *out)
 {
-    field_put_text(out, choose->name);
-    field_put_text(out, choose->instance);
-    field_put32(out, (uint32_t)choose->count);
+    out_sized_text(out, choose->name);
+    out_sized_text(out, choose->instance);
+    out_u32(out, (uint32_t)choose->count);
     for (size_t i = 0; i < choose->count; i++) {
-        field_put_text(out, choose->settings[i].key);
-        field_put_text(out, choose->settings[i].value);
+        out_sized_text(out, choose->settings[i].key);
+        out_sized_text(out, choose->settings[i].value);
     }
 }
 
 int message_choose_read(struct bytes bytes, struct arena *arena, struct message_choose *ret)
 {
-    struct fields from = fields_of(bytes);
-    ret->name = field_get_text(&from, arena);
-    ret->instance = field_get_text(&from, arena);
-    ret->count = field_get_count(&from, 8, SETTINGS_MAX);
+    struct cursor from = cursor_of(bytes);
+    ret->name = cursor_sized_text(&from, arena);
+    ret->instance = cursor_sized_text(&from, arena);
+    ret->count = cursor_count_max(&from, 8, SETTINGS_MAX);
     struct setting *settings = arena_alloc(arena, (ret->count + 1) * sizeof(*settings));
     if (!ret->name || !ret->instance || !settings)
         return -EBADMSG;
     for (size_t i = 0; i < ret->count; i++) {
-        settings[i].key = field_get_text(&from, arena);
-        settings[i].value = field_get_text(&from, arena);
+        settings[i].key = cursor_sized_text(&from, arena);
+        settings[i].value = cursor_sized_text(&from, arena);
         if (!settings[i].key || !settings[i].value)
             return -EBADMSG;
     }
     ret->settings = settings;
-    return fields_end(&from);
+    return cursor_end(&from);
 }
 
 /* ---- opening a task -------------------------------------------------------------------------- */
 
 void message_open_write(const struct task *task, struct out *out)
 {
-    field_put64(out, (int64_t)task->remote);
-    field_put32(out, (uint32_t)task->index);
-    field_put32(out, (uint32_t)task->input_count);
+    out_u64(out, task->remote);
+    out_u32(out, (uint32_t)task->index);
+    out_u32(out, (uint32_t)task->input_count);
     for (size_t i = 0; i < task->input_count; i++)
-        field_put16(out, task->inputs[i].input);
+        out_u16(out, task->inputs[i].input);
     task_encode_checkpoint(task, out);
 }
 
@@ -95,13 +95,13 @@ static int open_task(const uint8_t *inputs, const struct task_checkpoint *start,
     return 0;
 }
 
-int message_open_read(struct fields *from, const struct task_settings *settings, struct task **ret)
+int message_open_read(struct cursor *from, const struct task_settings *settings, struct task **ret)
 {
     struct task_checkpoint start;
-    int32_t index = (int32_t)field_get32(from);
-    size_t count = field_get_count(from, 2, TASK_CHECKPOINT_LISTS_MAX);
-    const uint8_t *inputs = fields_take(from, 2 * count);
-    if (from->failed || index < TASK_GLOBAL || task_checkpoint_read(from->left, &start))
+    int32_t index = cursor_i32(from);
+    size_t count = cursor_count_max(from, 2, TASK_CHECKPOINT_LISTS_MAX);
+    const uint8_t *inputs = cursor_bytes(from, 2 * count).data;
+    if (from->bad || index < TASK_GLOBAL || task_checkpoint_read(cursor_rest(from), &start))
         return -EBADMSG;
     struct task *task = NULL;
     int r = -EBADMSG;
@@ -122,33 +122,33 @@ int message_open_read(struct fields *from, const struct task_settings *settings,
 void message_chunk_write(const struct task *task, bool store, size_t index,
     const struct input_chunk *chunk, int64_t place, struct out *out)
 {
-    field_put64(out, (int64_t)task->remote);
-    field_put8(out, store);
-    field_put32(out, (uint32_t)index);
-    field_put64(out, chunk->end_offset);
-    field_put64(out, place);
-    field_put32(out, (uint32_t)chunk->batches.len);
-    field_put32(out, (uint32_t)chunk->aborted->count);
+    out_u64(out, task->remote);
+    out_u8(out, store);
+    out_u32(out, (uint32_t)index);
+    out_u64(out, chunk->end_offset);
+    out_u64(out, place);
+    out_u32(out, (uint32_t)chunk->batches.len);
+    out_u32(out, (uint32_t)chunk->aborted->count);
     for (size_t i = 0; i < chunk->aborted->count; i++)
-        field_put64(out, chunk->aborted->offsets[i]);
+        out_u64(out, chunk->aborted->offsets[i]);
 }
 
-int message_chunk_read(struct fields *from, struct task *task, struct message_chunk *ret)
+int message_chunk_read(struct cursor *from, struct task *task, struct message_chunk *ret)
 {
-    bool store = field_get8(from);
-    uint32_t index = field_get32(from);
+    bool store = cursor_u8(from);
+    uint32_t index = cursor_u32(from);
     *ret = (struct message_chunk){
-        .end_offset = field_get64(from), .place = field_get64(from), .len = field_get32(from)
+        .end_offset = cursor_i64(from), .place = cursor_i64(from), .len = cursor_u32(from)
     };
-    size_t count = field_get_count(from, 8, SIZE_MAX / 8);
-    if (from->failed || from->left.len != 8 * count ||
+    size_t count = cursor_count(from, 8);
+    if (from->bad || from->left != 8 * count ||
         index >= (store ? task->settings->store_count : task->input_count) || ret->place < -1 ||
         ret->place > SHARED_INPUT_BYTES - (int64_t)ret->len)
         return -EBADMSG;
     ret->reader = store ? &task->stores[index].changelog_reader : &task->inputs[index].reader;
     ret->aborted = (struct aborted_batches){ count ? mem_alloc(8 * count) : NULL, count };
     for (size_t i = 0; i < count; i++)
-        ret->aborted.offsets[i] = field_get64(from);
+        ret->aborted.offsets[i] = cursor_i64(from);
     return 0;
 }
 
@@ -156,87 +156,87 @@ int message_chunk_read(struct fields *from, struct task *task, struct message_ch
 
 void message_run_write(const struct task *task, enum task_job job, struct out *out)
 {
-    field_put64(out, (int64_t)task->remote);
-    field_put8(out, (uint8_t)job);
+    out_u64(out, task->remote);
+    out_u8(out, (uint8_t)job);
     if (job == TASK_QUERY) {
         query_write(task, out);
         return;
     }
-    field_put64(out, task->now_ms);
-    field_put64(out, task->advance_to);
-    field_put8(out, task->finish);
-    field_put64(out, (int64_t)task->write_batch_bytes);
-    field_put64(out, (int64_t)task->write_batch_bytes_max);
+    out_u64(out, task->now_ms);
+    out_u64(out, task->advance_to);
+    out_u8(out, task->finish);
+    out_u64(out, task->write_batch_bytes);
+    out_u64(out, task->write_batch_bytes_max);
     for (size_t i = 0; i < task->input_count; i++) {
-        field_put8(out, task->inputs[i].active);
-        field_put8(out, task->inputs[i].stored);
-        field_put64(out, task->inputs[i].skip_to);
+        out_u8(out, task->inputs[i].active);
+        out_u8(out, task->inputs[i].stored);
+        out_u64(out, task->inputs[i].skip_to);
         if (task->inputs[i].internal)
-            field_put64(out, task->inputs[i].time.clock.time);
+            out_u64(out, task->inputs[i].time.clock.time);
     }
     for (size_t i = 0; i < task->target_count; i++) {
-        field_put32(out, (uint32_t)task->targets[i].partitions);
-        field_put64(out, (int64_t)task->targets[i].size_max);
+        out_u32(out, (uint32_t)task->targets[i].partitions);
+        out_u64(out, task->targets[i].size_max);
     }
     for (size_t i = 0; i < task->settings->store_count; i++)
-        field_put64(out, task->stores[i].log_next);
-    field_put32(out, (uint32_t)task->skip_count);
+        out_u64(out, task->stores[i].log_next);
+    out_u32(out, (uint32_t)task->skip_count);
     for (size_t i = 0; i < task->skip_count; i++) {
         const struct task_skip *skip = &task->skips[i];
-        field_put64(out, skip->place.offset);
-        field_put32(out, (uint32_t)skip->place.partition);
-        field_put16(out, skip->place.input);
-        field_put8(out, skip->dead);
-        field_put_text(out, skip->reason);
+        out_u64(out, skip->place.offset);
+        out_u32(out, (uint32_t)skip->place.partition);
+        out_u16(out, skip->place.input);
+        out_u8(out, skip->dead);
+        out_sized_text(out, skip->reason);
     }
 }
 
-static void read_skips(struct fields *from, struct arena *arena, struct task *task)
+static void read_skips(struct cursor *from, struct arena *arena, struct task *task)
 {
-    size_t count = field_get_count(from, SKIP_SIZE, SKIPS_MAX);
+    size_t count = cursor_count_max(from, SKIP_SIZE, SKIPS_MAX);
     struct task_skip *skips = arena_alloc(arena, (count + 1) * sizeof(*skips));
-    from->failed |= !skips;
-    for (size_t i = 0; i < count && !from->failed; i++) {
-        skips[i].place.offset = field_get64(from);
-        skips[i].place.partition = (int32_t)field_get32(from);
-        skips[i].place.input = field_get16(from);
-        skips[i].dead = field_get8(from);
-        skips[i].reason = field_get_text(from, arena);
-        from->failed |= !skips[i].reason;
+    from->bad |= !skips;
+    for (size_t i = 0; i < count && !from->bad; i++) {
+        skips[i].place.offset = cursor_i64(from);
+        skips[i].place.partition = cursor_i32(from);
+        skips[i].place.input = cursor_u16(from);
+        skips[i].dead = cursor_u8(from);
+        skips[i].reason = cursor_sized_text(from, arena);
+        from->bad |= !skips[i].reason;
     }
     task->skips = skips;
-    task->skip_count = from->failed ? 0 : count;
+    task->skip_count = from->bad ? 0 : count;
 }
 
 int message_run_read(
-    struct fields *from, struct arena *arena, struct task *task, enum task_job *ret)
+    struct cursor *from, struct arena *arena, struct task *task, enum task_job *ret)
 {
-    uint8_t job = field_get8(from);
+    uint8_t job = cursor_u8(from);
     *ret = (enum task_job)job;
     if (job == TASK_QUERY) {
         query_read(from, task);
-        return fields_end(from);
+        return cursor_end(from);
     }
-    task->now_ms = field_get64(from);
-    task->advance_to = field_get64(from);
-    task->finish = field_get8(from);
-    task->write_batch_bytes = (size_t)field_get64(from);
-    task->write_batch_bytes_max = (size_t)field_get64(from);
+    task->now_ms = cursor_i64(from);
+    task->advance_to = cursor_i64(from);
+    task->finish = cursor_u8(from);
+    task->write_batch_bytes = (size_t)cursor_i64(from);
+    task->write_batch_bytes_max = (size_t)cursor_i64(from);
     for (size_t i = 0; i < task->input_count; i++) {
-        task->inputs[i].active = field_get8(from);
-        task->inputs[i].stored = field_get8(from);
-        task->inputs[i].skip_to = field_get64(from);
+        task->inputs[i].active = cursor_u8(from);
+        task->inputs[i].stored = cursor_u8(from);
+        task->inputs[i].skip_to = cursor_i64(from);
         if (task->inputs[i].internal)
-            task->inputs[i].time.clock.time = field_get64(from);
+            task->inputs[i].time.clock.time = cursor_i64(from);
     }
     for (size_t i = 0; i < task->target_count; i++) {
-        task->targets[i].partitions = (int32_t)field_get32(from);
-        task->targets[i].size_max = (size_t)field_get64(from);
+        task->targets[i].partitions = cursor_i32(from);
+        task->targets[i].size_max = (size_t)cursor_i64(from);
         if (job == TASK_STEP && task->targets[i].partitions < 1)
-            from->failed = true;
+            from->bad = true;
     }
     for (size_t i = 0; i < task->settings->store_count; i++)
-        task->stores[i].log_next = field_get64(from);
+        task->stores[i].log_next = cursor_i64(from);
     read_skips(from, arena, task);
-    return job > TASK_END ? -EBADMSG : fields_end(from);
+    return job > TASK_END ? -EBADMSG : cursor_end(from);
 }

@@ -24,7 +24,7 @@
 #define PROCESSORS_ISOLATION_PROTOCOL_H
 
 #include "processors/task/task.h"
-#include "protocol/base/fields.h"
+#include "protocol/base/cursor_sized.h"
 
 enum { PROTOCOL_VERSION = 7 };
 
@@ -66,12 +66,12 @@ int message_choose_read(
 /* ---- tasks ----------------------------------------------------------------------------------- */
 
 /* The messages OPEN, CHUNK and RUN begin with the number of their task, which the worker process
- * reads first (field_get64). */
+ * reads first (cursor_i64). */
 
 void message_open_write(const struct task *task, struct out *out);
 /* Create the task with the given settings. */
 int message_open_read(
-    struct fields *from, const struct task_settings *settings, struct task **ret) MUST_CHECK;
+    struct cursor *from, const struct task_settings *settings, struct task **ret) MUST_CHECK;
 
 /* `store`: the chunk is from the changelog of store `index`; otherwise from task.inputs[index].
  * `place`: where its batches are in the shared memory (shared_place); -1: they are the data of this
@@ -86,12 +86,12 @@ struct message_chunk {
     struct aborted_batches aborted; /* belongs to the caller */
 };
 int message_chunk_read(
-    struct fields *from, struct task *task, struct message_chunk *ret) MUST_CHECK;
+    struct cursor *from, struct task *task, struct message_chunk *ret) MUST_CHECK;
 
 /* RUN has all fields of a task that are marked "set by the loop". The skipped records are in the
  * arena, which must outlive the job. */
 void message_run_write(const struct task *task, enum task_job job, struct out *out);
 int message_run_read(
-    struct fields *from, struct arena *arena, struct task *task, enum task_job *ret) MUST_CHECK;
+    struct cursor *from, struct arena *arena, struct task *task, enum task_job *ret) MUST_CHECK;
 
 #endif

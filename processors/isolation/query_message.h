@@ -3,12 +3,12 @@
 #define PROCESSORS_ISOLATION_QUERY_MESSAGE_H
 
 #include "processors/task/task.h"
-#include "protocol/base/fields.h"
+#include "protocol/base/cursor_sized.h"
 
 /* Append the query that the broker has set in the task. */
 void query_write(const struct task *task, struct out *out);
 /* Read a query into task->query. Its keys point into the message. */
-void query_read(struct fields *from, struct task *task);
+void query_read(struct cursor *from, struct task *task);
 
 /* Append the fields of the result. Its data are query.rows. */
 void query_result_write(const struct task_query *query, struct out *out);

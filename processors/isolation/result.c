@@ -10,7 +10,7 @@
  */
 #include "processors/isolation/result.h"
 
-#include "protocol/base/fields.h"
+#include "protocol/base/cursor_sized.h"
 #include "protocol/base/mem.h"
 
 enum {
@@ -36,56 +36,56 @@ size_t result_head_max(const struct task *task)
 
 void result_write(const struct task *task, struct out *out)
 {
-    field_put8(out, (uint8_t)task->status);
-    field_put8(out, task->more);
-    field_put_text(out, task->reason);
-    field_put64(out, task->failed_at.offset);
-    field_put32(out, (uint32_t)task->failed_at.partition);
-    field_put16(out, task->failed_at.input);
-    field_put64(out, task->watermark);
-    field_put64(out, task->next_due);
-    field_put64(out, task->next_wall_ms);
-    field_put8(out, task->finished);
-    field_put64(out, (int64_t)task->lines_lost);
-    field_put32(out, (uint32_t)task->line_count);
+    out_u8(out, (uint8_t)task->status);
+    out_u8(out, task->more);
+    out_sized_text(out, task->reason);
+    out_u64(out, task->failed_at.offset);
+    out_u32(out, (uint32_t)task->failed_at.partition);
+    out_u16(out, task->failed_at.input);
+    out_u64(out, task->watermark);
+    out_u64(out, task->next_due);
+    out_u64(out, task->next_wall_ms);
+    out_u8(out, task->finished);
+    out_u64(out, task->lines_lost);
+    out_u32(out, (uint32_t)task->line_count);
     for (size_t i = 0; i < task->line_count; i++) {
-        field_put32(out, (uint32_t)task->lines[i].level);
-        field_put_text(out, task->lines[i].text);
+        out_u32(out, (uint32_t)task->lines[i].level);
+        out_sized_text(out, task->lines[i].text);
     }
-    field_put32(out, (uint32_t)task->metric_count);
+    out_u32(out, (uint32_t)task->metric_count);
     for (size_t i = 0; i < task->metric_count; i++) {
-        field_put_text(out, task->metrics[i].name);
-        field_put64(out, task->metrics[i].value);
+        out_sized_text(out, task->metrics[i].name);
+        out_u64(out, task->metrics[i].value);
     }
-    field_put32(out, (uint32_t)task->batch_count);
+    out_u32(out, (uint32_t)task->batch_count);
     for (size_t i = 0; i < task->batch_count; i++) {
-        field_put32(out, task->batches[i].target);
-        field_put32(out, (uint32_t)task->batches[i].partition);
-        field_put32(out, (uint32_t)task->batches[i].len);
+        out_u32(out, task->batches[i].target);
+        out_u32(out, (uint32_t)task->batches[i].partition);
+        out_u32(out, (uint32_t)task->batches[i].len);
     }
-    field_put_bytes(
+    out_sized(
         out, bytes_of(task->checkpoint.len ? task->checkpoint.data : NULL, task->checkpoint.len));
 }
 
 /* ---- small parts ----------------------------------------------------------------------------- */
 
 /* Return a copy of a text. Fails if it is NULL, longer than TEXT_MAX, or contains a NUL. */
-static char *read_text(struct fields *from)
+static char *read_text(struct cursor *from)
 {
-    struct bytes text = field_get_bytes(from);
+    struct bytes text = cursor_sized(from);
     if (!text.data || text.len > TEXT_MAX || memchr(text.data, 0, text.len)) {
-        from->failed = true;
+        from->bad = true;
         return NULL;
     }
     return mem_strndup((const char *)text.data, text.len);
 }
 
-static void read_lines(struct fields *from, struct task *task)
+static void read_lines(struct cursor *from, struct task *task)
 {
-    task->lines_lost = (uint64_t)field_get64(from);
-    size_t count = field_get_count(from, 8, TASK_LINES_MAX);
+    task->lines_lost = cursor_u64(from);
+    size_t count = cursor_count_max(from, 8, TASK_LINES_MAX);
     for (size_t i = 0; i < count; i++) {
-        int level = (int)field_get32(from);
+        int level = (int)cursor_u32(from);
         char *text = read_text(from);
         if (text)
             task->lines[task->line_count++] = (struct task_line){ level, text };
@@ -94,17 +94,17 @@ static void read_lines(struct fields *from, struct task *task)
 
 /* Counters are only added, and keep their places. The loop's thread may read their names while this
  * runs, so a name never changes. */
-static void read_metrics(struct fields *from, struct task *task)
+static void read_metrics(struct cursor *from, struct task *task)
 {
-    size_t count = field_get_count(from, 12, TASK_METRICS_MAX);
-    from->failed |= count < task->metric_count;
-    for (size_t i = 0; i < count && !from->failed; i++) {
+    size_t count = cursor_count_max(from, 12, TASK_METRICS_MAX);
+    from->bad |= count < task->metric_count;
+    for (size_t i = 0; i < count && !from->bad; i++) {
         struct task_metric *metric = &task->metrics[i];
         char *name = read_text(from);
-        int64_t value = field_get64(from);
+        int64_t value = cursor_i64(from);
         bool known = i < task->metric_count;
-        if (from->failed || (known && strcmp(name, metric->name) != 0)) {
-            from->failed = true;
+        if (from->bad || (known && strcmp(name, metric->name) != 0)) {
+            from->bad = true;
             mem_free(name);
         } else if (known) {
             metric->value = value;
@@ -167,17 +167,17 @@ static const char *check_batch(struct task *task, const struct sealed_batch *bat
 }
 
 /* Read the list of batches. They must cover all bytes of task->sealed. */
-static const char *read_batches(struct fields *from, struct task *task)
+static const char *read_batches(struct cursor *from, struct task *task)
 {
-    size_t count = field_get_count(from, 12, BATCHES_MAX), at = 0;
+    size_t count = cursor_count_max(from, 12, BATCHES_MAX), at = 0;
     mem_grow(task->batches, &task->batch_capacity, count);
     for (size_t i = 0; i < count; i++) {
         struct sealed_batch *batch = &task->batches[i];
-        batch->target = field_get32(from);
-        batch->partition = (int32_t)field_get32(from);
+        batch->target = cursor_u32(from);
+        batch->partition = cursor_i32(from);
         batch->at = at;
-        batch->len = field_get32(from);
-        if (from->failed || batch->len > task->sealed.len - at)
+        batch->len = cursor_u32(from);
+        if (from->bad || batch->len > task->sealed.len - at)
             return "record batches that are cut short";
         const char *fault = check_batch(task, batch, &batch->count);
         if (fault)
@@ -304,18 +304,18 @@ struct outcome {
     struct task_checkpoint checkpoint;
 };
 
-static void read_outcome(struct fields *from, struct outcome *ret)
+static void read_outcome(struct cursor *from, struct outcome *ret)
 {
-    ret->status = (enum task_status)field_get8(from);
-    ret->more = field_get8(from);
-    ret->reason = field_get_bytes(from);
-    ret->failed_at.offset = field_get64(from);
-    ret->failed_at.partition = (int32_t)field_get32(from);
-    ret->failed_at.input = field_get16(from);
-    ret->watermark = field_get64(from);
-    ret->next_due = field_get64(from);
-    ret->next_wall_ms = field_get64(from);
-    ret->finished = field_get8(from);
+    ret->status = (enum task_status)cursor_u8(from);
+    ret->more = cursor_u8(from);
+    ret->reason = cursor_sized(from);
+    ret->failed_at.offset = cursor_i64(from);
+    ret->failed_at.partition = cursor_i32(from);
+    ret->failed_at.input = cursor_u16(from);
+    ret->watermark = cursor_i64(from);
+    ret->next_due = cursor_i64(from);
+    ret->next_wall_ms = cursor_i64(from);
+    ret->finished = cursor_u8(from);
 }
 
 static const char *check_outcome(
@@ -379,18 +379,18 @@ static const char *check_checkpoint(
 
 const char *result_accept(struct task *task, enum task_job job, struct bytes bytes)
 {
-    struct fields from = fields_of(bytes);
+    struct cursor from = cursor_of(bytes);
     struct outcome outcome = { 0 };
     read_outcome(&from, &outcome);
     const char *fault =
-        from.failed ? "a message that is cut short" : check_outcome(task, job, &outcome);
+        from.bad ? "a message that is cut short" : check_outcome(task, job, &outcome);
     if (fault)
         return fault;
     read_lines(&from, task);
     read_metrics(&from, task);
-    fault = from.failed ? "invalid log lines or counters" : read_batches(&from, task);
-    struct bytes encoded = field_get_bytes(&from);
-    if (!fault && (fields_end(&from) || (outcome.status == TASK_SEALED) != !!encoded.data ||
+    fault = from.bad ? "invalid log lines or counters" : read_batches(&from, task);
+    struct bytes encoded = cursor_sized(&from);
+    if (!fault && (cursor_end(&from) || (outcome.status == TASK_SEALED) != !!encoded.data ||
                       (task->batch_count && !encoded.data)))
         fault = "a message that is damaged";
     if (!fault && encoded.data) {

@@ -99,7 +99,7 @@ static void worker_load(struct worker *worker)
         worker_answer(worker, MESSAGE_REFUSED, bytes_of(NULL, 0));
         return;
     }
-    field_put_text(&worker->answer, warning);
+    out_sized_text(&worker->answer, warning);
     declarations_write(worker->plugin.module, &worker->answer);
     worker_answer(worker, MESSAGE_LOADED, bytes_of(NULL, 0));
 }
@@ -122,9 +122,9 @@ static void worker_choose(struct worker *worker)
 /* ---- tasks ----------------------------------------------------------------------------------- */
 
 /* Read the number of a task, and return the task. */
-static struct worker_task *worker_find_task(struct worker *worker, struct fields *from)
+static struct worker_task *worker_find_task(struct worker *worker, struct cursor *from)
 {
-    uint64_t number = (uint64_t)field_get64(from);
+    uint64_t number = cursor_u64(from);
     for (size_t i = 0; i < worker->task_count; i++) {
         if (worker->tasks[i].number == number)
             return &worker->tasks[i];
@@ -135,8 +135,8 @@ static struct worker_task *worker_find_task(struct worker *worker, struct fields
 
 static void worker_open(struct worker *worker)
 {
-    struct fields from = fields_of(head_bytes(worker));
-    struct worker_task opened = { .number = (uint64_t)field_get64(&from) };
+    struct cursor from = cursor_of(head_bytes(worker));
+    struct worker_task opened = { .number = cursor_u64(&from) };
     require(
         worker->has_settings ? message_open_read(&from, &worker->settings, &opened.task) : -EBADMSG,
         "OPEN");
@@ -151,7 +151,7 @@ static void worker_open(struct worker *worker)
 
 static void worker_add_chunk(struct worker *worker, size_t len)
 {
-    struct fields from = fields_of(head_bytes(worker));
+    struct cursor from = cursor_of(head_bytes(worker));
     struct task *task = worker_find_task(worker, &from)->task;
     struct message_chunk chunk;
     require(message_chunk_read(&from, task, &chunk), "CHUNK");
@@ -169,7 +169,7 @@ static void worker_add_chunk(struct worker *worker, size_t len)
 
 static void worker_run(struct worker *worker)
 {
-    struct fields from = fields_of(head_bytes(worker));
+    struct cursor from = cursor_of(head_bytes(worker));
     struct worker_task *found = worker_find_task(worker, &from);
     struct task *task = found->task;
     enum task_job job;

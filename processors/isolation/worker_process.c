@@ -166,20 +166,20 @@ static int load_plugin(struct worker_process *process, struct channel_header *re
 /* Keep the declarations of the first process. Later processes must send the same. */
 static int keep_declarations(struct worker_process *process, char *error, size_t size)
 {
-    struct fields from = fields_of(head_bytes(process));
-    struct bytes warning = field_get_bytes(&from);
-    if (from.failed)
+    struct cursor from = cursor_of(head_bytes(process));
+    struct bytes warning = cursor_sized(&from);
+    if (from.bad)
         return refuse(process, error, size, "its declarations are damaged");
     if (process->module)
-        return bytes_equal(from.left, bytes_of(process->loaded.data, process->loaded.len))
+        return bytes_equal(cursor_rest(&from), bytes_of(process->loaded.data, process->loaded.len))
                    ? 0
                    : refuse(process, error, size, "it declares something else than before");
     (void)snprintf(process->warning, sizeof(process->warning), "%.*s", (int)warning.len,
         warning.data ? (const char *)warning.data : "");
-    out_bytes(&process->loaded, from.left.data, from.left.len);
+    out_bytes(&process->loaded, from.at, from.left);
     const mr_module *module;
     char text[ERROR_SIZE - 200];
-    if (declarations_read(from.left, &process->declarations, &module))
+    if (declarations_read(cursor_rest(&from), &process->declarations, &module))
         return refuse(process, error, size, "its declarations are damaged or too large");
     if (module_check(module, text, sizeof(text)))
         return refuse(process, error, size, "%s", text);

@@ -23,199 +23,141 @@
 
 #include <errno.h>
 
+#include "protocol/base/cursor_sized.h"
 #include "protocol/base/mem.h"
-
-static void checkpoint_put16(struct out *out, uint16_t v)
-{
-    le_put16(out_add(out, 2), v);
-}
-
-static void checkpoint_put32(struct out *out, uint32_t v)
-{
-    le_put32(out_add(out, 4), v);
-}
-
-static void checkpoint_put64(struct out *out, int64_t v)
-{
-    le_put64(out_add(out, 8), (uint64_t)v);
-}
 
 void task_checkpoint_write(const struct task_checkpoint *checkpoint, struct out *out)
 {
-    *out_add(out, 1) = TASK_CHECKPOINT_VERSION;
-    checkpoint_put64(out, (int64_t)checkpoint->seq);
-    checkpoint_put64(out, checkpoint->watermark);
+    out_u8(out, TASK_CHECKPOINT_VERSION);
+    out_u64(out, checkpoint->seq);
+    out_u64(out, checkpoint->watermark);
     const uint64_t counters[] = { checkpoint->records, checkpoint->emitted, checkpoint->late,
         checkpoint->dropped, checkpoint->dead, checkpoint->ahead };
     for (size_t i = 0; i < ARRAY_COUNT(counters); i++)
-        checkpoint_put64(out, (int64_t)counters[i]);
-    *out_add(out, 1) = checkpoint->emitting;
-    checkpoint_put16(out, checkpoint->emitting_store);
-    checkpoint_put64(out, checkpoint->emitting_end);
-    checkpoint_put64(out, (int64_t)checkpoint->emitting_rows_done);
-    checkpoint_put64(out, checkpoint->finish_at);
-    *out_add(out, 1) = checkpoint->finished;
-    checkpoint_put32(out, (uint32_t)checkpoint->input_count);
+        out_u64(out, counters[i]);
+    out_u8(out, checkpoint->emitting);
+    out_u16(out, checkpoint->emitting_store);
+    out_u64(out, checkpoint->emitting_end);
+    out_u64(out, checkpoint->emitting_rows_done);
+    out_u64(out, checkpoint->finish_at);
+    out_u8(out, checkpoint->finished);
+    out_u32(out, (uint32_t)checkpoint->input_count);
     for (size_t i = 0; i < checkpoint->input_count; i++) {
         const struct task_checkpoint_input *input = &checkpoint->inputs[i];
         out_bytes(out, input->topic.b, sizeof(input->topic.b));
-        checkpoint_put32(out, (uint32_t)input->partition);
-        checkpoint_put64(out, input->position);
-        checkpoint_put64(out, input->time.clock.time);
-        checkpoint_put64(out, input->time.order.ts);
-        checkpoint_put64(out, (int64_t)input->time.order.seq);
-        checkpoint_put64(out, input->time.clock.unconfirmed);
-        checkpoint_put64(out, input->time.unconfirmed_at);
-        checkpoint_put64(out, input->time.log_clock.time);
-        checkpoint_put64(out, input->time.log_clock.unconfirmed);
-        checkpoint_put64(out, input->first_end);
-        checkpoint_put64(out, input->stop_at);
+        out_u32(out, (uint32_t)input->partition);
+        out_u64(out, input->position);
+        out_u64(out, input->time.clock.time);
+        out_u64(out, input->time.order.ts);
+        out_u64(out, input->time.order.seq);
+        out_u64(out, input->time.clock.unconfirmed);
+        out_u64(out, input->time.unconfirmed_at);
+        out_u64(out, input->time.log_clock.time);
+        out_u64(out, input->time.log_clock.unconfirmed);
+        out_u64(out, input->first_end);
+        out_u64(out, input->stop_at);
     }
-    checkpoint_put32(out, (uint32_t)checkpoint->store_count);
+    out_u32(out, (uint32_t)checkpoint->store_count);
     for (size_t i = 0; i < checkpoint->store_count; i++) {
         const struct task_checkpoint_store *store = &checkpoint->stores[i];
-        checkpoint_put16(out, (uint16_t)store->name.len);
+        out_u16(out, (uint16_t)store->name.len);
         out_bytes(out, store->name.data, store->name.len);
-        checkpoint_put16(out, store->kind);
-        checkpoint_put16(out, store->version);
-        checkpoint_put64(out, store->size_ms);
-        checkpoint_put64(out, store->step_ms);
+        out_u16(out, store->kind);
+        out_u16(out, store->version);
+        out_u64(out, store->size_ms);
+        out_u64(out, store->step_ms);
         out_bytes(out, store->changelog.b, sizeof(store->changelog.b));
-        checkpoint_put64(out, store->log_start);
-        checkpoint_put64(out, store->closed_end);
-        checkpoint_put16(out, store->window_kind);
-        *out_add(out, 1) = store->unreported;
-        checkpoint_put64(out, store->old_end);
+        out_u64(out, store->log_start);
+        out_u64(out, store->closed_end);
+        out_u16(out, store->window_kind);
+        out_u8(out, store->unreported);
+        out_u64(out, store->old_end);
     }
 }
 
-/* The part of an encoded checkpoint that has not been read yet. If a value does not fit into
- * `left`, `failed` is set, and this value and all later ones are read as 0. */
-struct reader {
-    struct bytes left;
-    bool failed;
-};
-
-static struct bytes checkpoint_take(struct reader *reader, size_t len)
+static struct uuid checkpoint_get_uuid(struct cursor *from)
 {
-    static const uint8_t zeros[16];
-    if (reader->failed || reader->left.len < len) {
-        reader->failed = true;
-        return bytes_of(zeros, len <= sizeof(zeros) ? len : 0);
-    }
-    struct bytes taken = { reader->left.data, len };
-    reader->left.data += len;
-    reader->left.len -= len;
-    return taken;
-}
-
-static uint16_t checkpoint_get16(struct reader *reader)
-{
-    return le_get16(checkpoint_take(reader, 2).data);
-}
-
-static uint32_t checkpoint_get32(struct reader *reader)
-{
-    return le_get32(checkpoint_take(reader, 4).data);
-}
-
-static int64_t checkpoint_get64(struct reader *reader)
-{
-    return (int64_t)le_get64(checkpoint_take(reader, 8).data);
-}
-
-static struct uuid checkpoint_get_uuid(struct reader *reader)
-{
-    struct uuid uuid;
-    memcpy(uuid.b, checkpoint_take(reader, sizeof(uuid.b)).data, sizeof(uuid.b));
+    struct uuid uuid = { 0 };
+    struct bytes run = cursor_bytes(from, sizeof(uuid.b));
+    if (run.data)
+        memcpy(uuid.b, run.data, sizeof(uuid.b));
     return uuid;
 }
 
-/* Read the length of a list whose elements have at least `size` bytes each. Returns 0 and sets
- * `failed` if the length is greater than TASK_CHECKPOINT_LISTS_MAX, or if the unread bytes are too
- * few for this number of elements. */
-static size_t checkpoint_get_count(struct reader *reader, size_t size)
+static struct task_input_time checkpoint_get_time(struct cursor *from, uint8_t version)
 {
-    size_t count = checkpoint_get32(reader);
-    if (count > TASK_CHECKPOINT_LISTS_MAX || count * size > reader->left.len)
-        reader->failed = true;
-    return reader->failed ? 0 : count;
-}
-
-static struct task_input_time checkpoint_get_time(struct reader *reader, uint8_t version)
-{
-    struct task_input_time time = { .clock.time = checkpoint_get64(reader) };
-    time.order.ts = checkpoint_get64(reader);
-    time.order.seq = (uint64_t)checkpoint_get64(reader);
+    struct task_input_time time = { .clock.time = cursor_i64(from) };
+    time.order.ts = cursor_i64(from);
+    time.order.seq = cursor_u64(from);
     if (version == 1) {
         time.clock.unconfirmed = TASK_NO_TIME;
         time.log_clock = (struct partition_clock){ time.order.ts, TASK_NO_TIME };
         return time;
     }
-    time.clock.unconfirmed = checkpoint_get64(reader);
-    time.unconfirmed_at = checkpoint_get64(reader);
-    time.log_clock.time = checkpoint_get64(reader);
-    time.log_clock.unconfirmed = checkpoint_get64(reader);
+    time.clock.unconfirmed = cursor_i64(from);
+    time.unconfirmed_at = cursor_i64(from);
+    time.log_clock.time = cursor_i64(from);
+    time.log_clock.unconfirmed = cursor_i64(from);
     return time;
 }
 
 static void checkpoint_read_lists(
-    struct reader *reader, uint8_t version, struct task_checkpoint *checkpoint)
+    struct cursor *from, uint8_t version, struct task_checkpoint *checkpoint)
 {
-    checkpoint->input_count = checkpoint_get_count(reader, version == 1   ? 52
-                                                           : version == 2 ? 84
-                                                                          : 100);
+    size_t input_size = version == 1 ? 52 : version == 2 ? 84 : 100;
+    checkpoint->input_count = cursor_count_max(from, input_size, TASK_CHECKPOINT_LISTS_MAX);
     checkpoint->inputs = mem_zalloc(checkpoint->input_count, sizeof(*checkpoint->inputs));
     for (size_t i = 0; i < checkpoint->input_count; i++) {
         struct task_checkpoint_input *input = &checkpoint->inputs[i];
-        input->topic = checkpoint_get_uuid(reader);
-        input->partition = (int32_t)checkpoint_get32(reader);
-        input->position = checkpoint_get64(reader);
-        input->time = checkpoint_get_time(reader, version);
-        input->first_end = version < 3 ? 0 : checkpoint_get64(reader);
-        input->stop_at = version < 3 ? INT64_MAX : checkpoint_get64(reader);
+        input->topic = checkpoint_get_uuid(from);
+        input->partition = cursor_i32(from);
+        input->position = cursor_i64(from);
+        input->time = checkpoint_get_time(from, version);
+        input->first_end = version < 3 ? 0 : cursor_i64(from);
+        input->stop_at = version < 3 ? INT64_MAX : cursor_i64(from);
     }
-    checkpoint->store_count = checkpoint_get_count(reader, version < 3 ? 54 : 65);
+    checkpoint->store_count =
+        cursor_count_max(from, version < 3 ? 54 : 65, TASK_CHECKPOINT_LISTS_MAX);
     checkpoint->stores = mem_zalloc(checkpoint->store_count, sizeof(*checkpoint->stores));
     for (size_t i = 0; i < checkpoint->store_count; i++) {
         struct task_checkpoint_store *store = &checkpoint->stores[i];
-        store->name = checkpoint_take(reader, checkpoint_get16(reader));
-        store->kind = checkpoint_get16(reader);
-        store->version = checkpoint_get16(reader);
-        store->size_ms = checkpoint_get64(reader);
-        store->step_ms = checkpoint_get64(reader);
-        store->changelog = checkpoint_get_uuid(reader);
-        store->log_start = checkpoint_get64(reader);
-        store->closed_end = checkpoint_get64(reader);
-        store->window_kind = version < 3 ? 0 : checkpoint_get16(reader);
-        store->unreported = version < 3 ? false : *checkpoint_take(reader, 1).data;
-        store->old_end = version < 3 ? -1 : checkpoint_get64(reader);
+        store->name = cursor_bytes(from, cursor_u16(from));
+        store->kind = cursor_u16(from);
+        store->version = cursor_u16(from);
+        store->size_ms = cursor_i64(from);
+        store->step_ms = cursor_i64(from);
+        store->changelog = checkpoint_get_uuid(from);
+        store->log_start = cursor_i64(from);
+        store->closed_end = cursor_i64(from);
+        store->window_kind = version < 3 ? 0 : cursor_u16(from);
+        store->unreported = version < 3 ? false : cursor_u8(from);
+        store->old_end = version < 3 ? -1 : cursor_i64(from);
     }
 }
 
-int task_checkpoint_read(struct bytes from, struct task_checkpoint *ret)
+int task_checkpoint_read(struct bytes bytes, struct task_checkpoint *ret)
 {
-    struct reader reader = { from, false };
-    uint8_t version = *checkpoint_take(&reader, 1).data;
-    if (reader.failed || version == 0)
+    struct cursor from = cursor_of(bytes);
+    uint8_t version = cursor_u8(&from);
+    if (from.bad || version == 0)
         return -EBADMSG;
     if (version > TASK_CHECKPOINT_VERSION)
         return -EPROTO;
     struct task_checkpoint checkpoint = { 0 };
-    checkpoint.seq = (uint64_t)checkpoint_get64(&reader);
-    checkpoint.watermark = checkpoint_get64(&reader);
+    checkpoint.seq = cursor_u64(&from);
+    checkpoint.watermark = cursor_i64(&from);
     uint64_t *const counters[] = { &checkpoint.records, &checkpoint.emitted, &checkpoint.late,
         &checkpoint.dropped, &checkpoint.dead, &checkpoint.ahead };
     for (size_t i = 0; i < ARRAY_COUNT(counters) - (version == 1); i++)
-        *counters[i] = (uint64_t)checkpoint_get64(&reader);
-    checkpoint.emitting = *checkpoint_take(&reader, 1).data;
-    checkpoint.emitting_store = checkpoint_get16(&reader);
-    checkpoint.emitting_end = checkpoint_get64(&reader);
-    checkpoint.emitting_rows_done = (uint64_t)checkpoint_get64(&reader);
-    checkpoint.finish_at = version < 3 ? TASK_NO_TIME : checkpoint_get64(&reader);
-    checkpoint.finished = version < 3 ? false : *checkpoint_take(&reader, 1).data;
-    checkpoint_read_lists(&reader, version, &checkpoint);
-    if (reader.failed || reader.left.len) {
+        *counters[i] = cursor_u64(&from);
+    checkpoint.emitting = cursor_u8(&from);
+    checkpoint.emitting_store = cursor_u16(&from);
+    checkpoint.emitting_end = cursor_i64(&from);
+    checkpoint.emitting_rows_done = cursor_u64(&from);
+    checkpoint.finish_at = version < 3 ? TASK_NO_TIME : cursor_i64(&from);
+    checkpoint.finished = version < 3 ? false : cursor_u8(&from);
+    checkpoint_read_lists(&from, version, &checkpoint);
+    if (cursor_end(&from)) {
         task_checkpoint_done(&checkpoint);
         return -EBADMSG;
     }

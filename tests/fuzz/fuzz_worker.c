@@ -118,8 +118,8 @@ static void try_open(const uint8_t *edits, size_t size)
     struct task *task;
     pair_begin(&pair);
     edit(&pair.message, NULL, edits, size);
-    struct fields from = fields_of(bytes_of(pair.message.data, pair.message.len));
-    (void)field_get64(&from);
+    struct cursor from = cursor_of(bytes_of(pair.message.data, pair.message.len));
+    (void)cursor_i64(&from);
     if (message_open_read(&from, &pair.settings, &task) == 0)
         task_destroy(task);
     pair_end(&pair);
@@ -136,8 +136,8 @@ static void try_query(struct pair *pair, const uint8_t *edits, size_t size)
     pair->message.len = 0;
     message_run_write(pair->broker, TASK_QUERY, &pair->message);
     edit(&pair->message, NULL, edits, size);
-    struct fields from = fields_of(bytes_of(pair->message.data, pair->message.len));
-    (void)field_get64(&from);
+    struct cursor from = cursor_of(bytes_of(pair->message.data, pair->message.len));
+    (void)cursor_i64(&from);
     if (message_run_read(&from, &pair->texts, pair->worker, &job) == 0 && job == TASK_QUERY)
         CHECK(query.store < pair->settings.store_count);
     query.count = 2;
@@ -166,8 +166,8 @@ static void try_run(const uint8_t *edits, size_t size)
     pair.message.len = 0;
     message_run_write(pair.broker, TASK_STEP, &pair.message);
     edit(&pair.message, NULL, edits, size);
-    struct fields from = fields_of(bytes_of(pair.message.data, pair.message.len));
-    (void)field_get64(&from);
+    struct cursor from = cursor_of(bytes_of(pair.message.data, pair.message.len));
+    (void)cursor_i64(&from);
     if (message_run_read(&from, &pair.texts, pair.worker, &job) == 0)
         CHECK(job <= TASK_QUERY && pair.worker->skip_count <= 1);
     try_query(&pair, edits, size);
@@ -185,8 +185,8 @@ static void try_chunk(const uint8_t *edits, size_t size)
     pair.message.len = 0;
     message_chunk_write(pair.broker, size % 2, 1, &chunk, (int64_t)size, &pair.message);
     edit(&pair.message, NULL, edits, size);
-    struct fields from = fields_of(bytes_of(pair.message.data, pair.message.len));
-    (void)field_get64(&from);
+    struct cursor from = cursor_of(bytes_of(pair.message.data, pair.message.len));
+    (void)cursor_i64(&from);
     if (message_chunk_read(&from, pair.worker, &read) == 0)
         mem_free(read.aborted.offsets);
     pair_end(&pair);

@@ -63,8 +63,8 @@ static inline void pair_begin(struct pair *pair)
     }
     task->remote = 3;
     message_open_write(task, &pair->message);
-    struct fields from = fields_of(bytes_of(pair->message.data, pair->message.len));
-    CHECK(field_get64(&from) == 3);
+    struct cursor from = cursor_of(bytes_of(pair->message.data, pair->message.len));
+    CHECK(cursor_i64(&from) == 3);
     CHECK(message_open_read(&from, &pair->settings, &pair->worker) == 0);
 }
 
@@ -86,8 +86,8 @@ static inline void pair_send_chunks(struct pair *pair, size_t input)
         struct message_chunk read;
         pair->message.len = 0;
         message_chunk_write(pair->broker, false, input, &chunk, -1, &pair->message);
-        struct fields from = fields_of(bytes_of(pair->message.data, pair->message.len));
-        CHECK(field_get64(&from) == 3);
+        struct cursor from = cursor_of(bytes_of(pair->message.data, pair->message.len));
+        CHECK(cursor_i64(&from) == 3);
         CHECK(message_chunk_read(&from, pair->worker, &read) == 0);
         struct buffer *buffer = buffer_create(NULL, chunk.batches.len);
         CHECK(buffer);
@@ -110,8 +110,8 @@ static inline void pair_step(struct pair *pair)
     }
     pair->message.len = 0;
     message_run_write(pair->broker, TASK_STEP, &pair->message);
-    struct fields from = fields_of(bytes_of(pair->message.data, pair->message.len));
-    CHECK(field_get64(&from) == 3);
+    struct cursor from = cursor_of(bytes_of(pair->message.data, pair->message.len));
+    CHECK(cursor_i64(&from) == 3);
     CHECK(message_run_read(&from, &pair->texts, pair->worker, &job) == 0 && job == TASK_STEP);
     task_run(pair->worker, job);
     CHECK(pair->worker->status == TASK_SEALED);

@@ -108,10 +108,10 @@ TEST(worker_protocol, sends_what_the_loop_sets)
     message_run_write(from, TASK_RESTORE, &pair.message);
     struct bytes fields = bytes_of(pair.message.data + 8, pair.message.len - 8);
     for (size_t len = 0; len < fields.len; len++) {
-        struct fields cut = fields_of(bytes_of(fields.data, len));
+        struct cursor cut = cursor_of(bytes_of(fields.data, len));
         cr_assert_eq(message_run_read(&cut, &pair.texts, to, &job), -EBADMSG);
     }
-    struct fields whole = fields_of(fields);
+    struct cursor whole = cursor_of(fields);
     cr_assert_eq(message_run_read(&whole, &pair.texts, to, &job), 0);
     cr_assert_eq(job, TASK_RESTORE);
     cr_assert(to->now_ms == 5 && to->advance_to == 6);
@@ -133,16 +133,16 @@ TEST(worker_protocol, refuses_a_task_that_does_not_fit)
     pair_begin(&pair);
     struct bytes fields = bytes_of(pair.message.data + 8, pair.message.len - 8);
     for (size_t len = 0; len < fields.len; len++) {
-        struct fields cut = fields_of(bytes_of(fields.data, len));
+        struct cursor cut = cursor_of(bytes_of(fields.data, len));
         cr_assert_eq(message_open_read(&cut, &pair.settings, &task), -EBADMSG);
     }
     struct task_settings other;
     char error[512];
     cr_assert_eq(settings_init(&other, &second, NULL, 0, error, sizeof(error)), 0);
-    struct fields whole = fields_of(fields);
+    struct cursor whole = cursor_of(fields);
     cr_assert_eq(message_open_read(&whole, &other, &task), -EBADMSG, "it has other stores");
     pair.message.data[16]++; /* the declared input of the first partition */
-    whole = fields_of(fields);
+    whole = cursor_of(fields);
     cr_assert_eq(message_open_read(&whole, &pair.settings, &task), -EBADMSG, "no such input");
     settings_done(&other);
     pair_end(&pair);
