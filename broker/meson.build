@@ -38,17 +38,6 @@ broker_sources = files(
   'config/json_text.c',
   'config/properties.c',
   'config/resource_config.c',
-  'control/control.c',
-  'control/control_acls.c',
-  'control/control_api.c',
-  'control/control_backup.c',
-  'control/control_query.c',
-  'control/control_sql.c',
-  'control/control_tasks.c',
-  'control/control_tests.c',
-  'control/control_topics.c',
-  'control/control_users.c',
-  'control/state_json.c',
   'groups/assignor.c',
   'groups/classic_group.c',
   'groups/classic_group_rows.c',
@@ -200,6 +189,7 @@ broker_sources = files(
   'transactions/transaction.c',
   'transactions/transaction_coordinator.c',
 )
+subdir('control')
 install_headers('include/millrace/millrace.h', subdir: 'millrace')
 broker_includes = [root_include, include_directories('include', '../processors/include')]
 broker_lib = static_library('broker', broker_sources, c_args: coverage_args,

@@ -45,8 +45,7 @@ static void log_change(const struct client *client, const struct out *response)
 {
     struct broker *broker = container_of(client->http.server, struct control, http)->broker;
     struct out line = { 0 };
-    if (client->request.unlogged || strcmp(client->request.method, "GET") == 0 ||
-        !audit_has_room(broker, CLIENT_LOG_CHANGE))
+    if (!client->request.logged || !audit_has_room(broker, CLIENT_LOG_CHANGE))
         return;
     out_printf(&line, "audit: system user %u at the control socket: %s ", (unsigned)client->user,
         client->request.method);
@@ -132,12 +131,6 @@ static int decode_path(struct client *client)
     return 0;
 }
 
-static bool has_query(const struct out *url, const char *query)
-{
-    size_t len = strlen(query);
-    return url->len > len && memcmp(url->data + url->len - len, query, len) == 0;
-}
-
 /* Return the user id of the process at the other end, or -1 if it is not known. */
 static uid_t find_user(const struct client *client)
 {
@@ -168,11 +161,12 @@ static void client_handle(struct http_connection *http)
         }
     }
     client->user = find_user(client);
+    out_bytes(&http->url, "", 1);
+    const char *query = strchr((const char *)http->url.data, '?');
     client->request = (struct control_request){
         .method = http_method_str((enum http_method)http->parser.method),
         .path = client->path,
-        .forget = has_query(&http->url, "?forget=true") || has_query(&http->url, "?forget=state"),
-        .keep_dead_letters = has_query(&http->url, "?forget=state"),
+        .query = query ? query + 1 : "",
         .body = client->json,
         .respond = request_respond,
         .respond_text = request_respond_text,

@@ -59,14 +59,13 @@ void control_close(struct control *control);
  * struct is zeroed. */
 void control_done(struct control *control);
 
-/* ---- control_api.c: handles the requests ---- */
+/* ---- requests ---- */
 
 struct control_request {
     const char *method, *path; /* such as "GET" and "/v1/status"; %XX is decoded */
-    bool forget;               /* also delete the processor's state */
-    bool keep_dead_letters;    /* but not its dead letters */
+    const char *query;         /* the text after '?' in the URL, or empty */
     const json_t *body;        /* NULL if the request has no body */
-    bool unlogged;             /* set by handlers that change nothing, or log it themselves */
+    bool logged;               /* set by control_handle: a success belongs in the audit log */
     /* Set by the handler, if the work ends early when the client disconnects. `respond` must still
      * be called, in this function or later. */
     void (*gone)(struct control_request *request);
@@ -77,31 +76,8 @@ struct control_request {
     void (*respond_text)(struct control_request *request, int status, struct out *body);
 };
 
-/* Process a request. Calls request->respond exactly once, immediately or later. */
+/* Pass a request to its route. Calls request->respond exactly once, immediately or later. */
 void control_handle(struct control *control, struct control_request *request);
-/* control_query.c: read the state of the processor `name`. */
-void control_query(struct control *control, struct control_request *request, const char *name);
-/* control_sql.c: execute a statement; continue or end the query `id`. */
-void control_sql(struct control *control, struct control_request *request);
-void control_sql_cursor(struct control *control, struct control_request *request, const char *id);
-/* control_tasks.c: export or import the saved tasks of the processor `name`. */
-void control_export_tasks(
-    struct control *control, struct control_request *request, const char *name);
-void control_import_tasks(
-    struct control *control, struct control_request *request, const char *name);
-/* control_topics.c */
-void control_create_topic(struct control *control, struct control_request *request);
-void control_delete_topic(
-    struct control *control, struct control_request *request, const char *name);
-/* control_users.c: process a request with a path of users; return false for any other path. */
-bool control_users(struct control *control, struct control_request *request);
-/* control_acls.c: the same for the path of access rules. */
-bool control_acls(struct control *control, struct control_request *request);
-/* control_backup.c */
-void control_backup(struct control *control, struct control_request *request);
-/* control_tests.c */
-void control_time(struct control *control, struct control_request *request);
-void control_fault(struct control *control, struct control_request *request);
 /* Return the JSON object {"error": text}. The text is formatted as by printf. */
 json_t *control_error(const char *format, ...) PRINTF_LIKE(1, 2);
 

@@ -4,7 +4,7 @@
 
 #include "broker/authorization/rule_names.h"
 #include "broker/authorization/stored_rules.h"
-#include "broker/control/control.h"
+#include "broker/control/routes.h"
 #include "protocol/base/mem.h"
 #include "storage/write/error_text.h"
 
@@ -23,7 +23,8 @@ static bool add_rule(void *context, const struct access_rule *rule)
     return true;
 }
 
-static void list_rules(struct control *control, struct control_request *request)
+void control_list_rules(
+    struct control *control, struct control_request *request, const char *unused)
 {
     static const struct access_filter all = { ACCESS_ANY, PATTERN_ANY,
         .permission = PERMISSION_ANY };
@@ -191,22 +192,13 @@ static void change_rules(struct control *control, struct control_request *reques
                                 : storage_error_text(control->broker->storage, status));
 }
 
-bool control_acls(struct control *control, struct control_request *request)
+void control_add_rules(struct control *control, struct control_request *request, const char *unused)
 {
-    if (strcmp(request->path, "/v1/acls") != 0)
-        return false;
-    if (!control->broker->access_rules)
-        request->respond(request, 409,
-            control_error("the broker has no authorizer, so every client has all permissions; set "
-                          "authorizer.class.name=" CONFIG_STANDARD_AUTHORIZER));
-    else if (strcmp(request->method, "GET") == 0)
-        list_rules(control, request);
-    else if (strcmp(request->method, "POST") == 0)
-        change_rules(control, request, call_add);
-    else if (strcmp(request->method, "DELETE") == 0)
-        change_rules(control, request, call_remove);
-    else
-        request->respond(
-            request, 405, control_error("%s does not support %s", request->path, request->method));
-    return true;
+    change_rules(control, request, call_add);
+}
+
+void control_remove_rules(
+    struct control *control, struct control_request *request, const char *unused)
+{
+    change_rules(control, request, call_remove);
 }

@@ -2,7 +2,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "broker/control/control.h"
+#include "broker/control/routes.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
 #include "storage/backup/backup.h"
@@ -37,7 +37,7 @@ static bool is_in_data_directory(const struct broker_config *config, const char 
     return inside;
 }
 
-void control_backup(struct control *control, struct control_request *request)
+void control_backup(struct control *control, struct control_request *request, const char *unused)
 {
     const char *dir = json_string_value(json_object_get(request->body, "dir"));
     struct disk *disk;

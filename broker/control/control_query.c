@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "broker/control/control.h"
+#include "broker/control/routes.h"
 #include "broker/control/state_json.h"
 #include "processors/engine/runner/queries.h"
 #include "protocol/base/mem.h"
@@ -156,7 +156,6 @@ static const char *read_query(struct query_call *call, const json_t *body)
 
 void control_query(struct control *control, struct control_request *request, const char *name)
 {
-    request->unlogged = true;
     struct query_call *call = mem_zalloc(1, sizeof(*call));
     const char *wrong = read_query(call, request->body);
     call->request = request;

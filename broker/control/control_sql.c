@@ -2,7 +2,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "broker/control/control.h"
+#include "broker/control/routes.h"
 #include "broker/sql/service.h"
 #include "protocol/base/mem.h"
 
@@ -50,9 +50,8 @@ static struct sql_request *read_request(struct control *control, struct control_
     return sql;
 }
 
-void control_sql(struct control *control, struct control_request *request)
+void control_sql(struct control *control, struct control_request *request, const char *unused)
 {
-    request->unlogged = true; /* sql/operation.c logs statements when they end */
     const json_t *text = json_object_get(request->body, "sql");
     if (!json_is_string(text)) {
         request->respond(request, 400, control_error("expected {\"sql\": text}"));
@@ -63,23 +62,33 @@ void control_sql(struct control *control, struct control_request *request)
     sql_service_execute(control->options.sql, &sql->call);
 }
 
-void control_sql_cursor(struct control *control, struct control_request *request, const char *id)
+static void refuse_id(struct control_request *request, const char *id)
 {
-    request->unlogged = true;
+    request->respond(request, 404, control_error("there is no query %s", id));
+}
+
+static bool read_id(const char *id, uint64_t *ret)
+{
     char *end;
     errno = 0;
-    uint64_t cursor = strtoull(id, &end, 10);
-    if (errno || *end || !*id) {
-        request->respond(request, 404, control_error("there is no query %s", id));
-        return;
-    }
-    if (strcmp(request->method, "DELETE") != 0) {
+    *ret = strtoull(id, &end, 10);
+    return !errno && !*end && *id;
+}
+
+void control_sql_next(struct control *control, struct control_request *request, const char *id)
+{
+    uint64_t cursor;
+    if (read_id(id, &cursor))
         sql_service_next(control->options.sql, cursor, &read_request(control, request)->call);
-        return;
-    }
-    bool found = sql_service_cancel(control->options.sql, cursor);
-    if (found)
+    else
+        refuse_id(request, id);
+}
+
+void control_sql_cancel(struct control *control, struct control_request *request, const char *id)
+{
+    uint64_t cursor;
+    if (read_id(id, &cursor) && sql_service_cancel(control->options.sql, cursor))
         request->respond(request, 200, json_object());
     else
-        request->respond(request, 404, control_error("there is no query %s", id));
+        refuse_id(request, id);
 }

@@ -2,7 +2,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "broker/control/control.h"
+#include "broker/control/routes.h"
 #include "processors/engine/transfer.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/base64.h"

@@ -2,7 +2,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "broker/control/control.h"
+#include "broker/control/routes.h"
 #include "broker/request/faults.h"
 #include "protocol/base/mem.h"
 #include "storage/disk/disk_memory.h"
@@ -19,9 +19,8 @@ static void time_has_passed(struct quiet_waiter *waiter)
     mem_free(call);
 }
 
-void control_time(struct control *control, struct control_request *request)
+void control_time(struct control *control, struct control_request *request, const char *unused)
 {
-    request->unlogged = true;
     const struct control_options *options = &control->options;
     const json_t *ms = json_object_get(request->body, "pass_ms");
     if (!options->pass) {
@@ -74,9 +73,8 @@ static void lose_requests(struct control *control, struct control_request *reque
         request->respond(request, 200, json_object());
 }
 
-void control_fault(struct control *control, struct control_request *request)
+void control_fault(struct control *control, struct control_request *request, const char *unused)
 {
-    request->unlogged = true;
     const struct control_options *options = &control->options;
     const char *disk = json_string_value(json_object_get(request->body, "disk"));
     const char *end = json_string_value(json_object_get(request->body, "end"));

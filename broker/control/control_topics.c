@@ -2,7 +2,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "broker/control/control.h"
+#include "broker/control/routes.h"
 #include "broker/topics/topic_change.h"
 #include "protocol/base/mem.h"
 
@@ -41,7 +41,8 @@ static void run(struct control *control, struct control_request *request,
         control_error("%s", change->text));
 }
 
-void control_create_topic(struct control *control, struct control_request *request)
+void control_create_topic(
+    struct control *control, struct control_request *request, const char *unused)
 {
     const char *name = json_string_value(json_object_get(request->body, "name"));
     const json_t *partitions = json_object_get(request->body, "partitions");

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "broker/authentication/credentials.h"
-#include "broker/control/control.h"
+#include "broker/control/routes.h"
 #include "protocol/base/mem.h"
 #include "protocol/kafka/error.h"
 #include "protocol/text/base64.h"
@@ -31,7 +31,8 @@ static bool add_user(void *context, struct bytes key, struct bytes value, uint64
     return true;
 }
 
-static void list_users(struct control *control, struct control_request *request)
+void control_list_users(
+    struct control *control, struct control_request *request, const char *unused)
 {
     json_t *users = json_array();
     store_each(control->broker->storage, STORE_USER, bytes_of("", 0), add_user, users);
@@ -102,7 +103,7 @@ static int read_mechanism(const json_t *text)
     return 0;
 }
 
-static void set_user(struct control *control, struct control_request *request)
+void control_set_user(struct control *control, struct control_request *request, const char *unused)
 {
     enum { PADDING = 3 };
     uint8_t salt[SCRAM_SALT_MAX + PADDING], salted[SCRAM_DIGEST_MAX + PADDING];
@@ -135,7 +136,7 @@ static void set_user(struct control *control, struct control_request *request)
     OPENSSL_cleanse(salted, sizeof(salted));
 }
 
-static void delete_user(struct control *control, struct control_request *request, const char *name)
+void control_delete_user(struct control *control, struct control_request *request, const char *name)
 {
     struct bytes value;
     if (!store_get(control->broker->storage, STORE_USER, bytes_text(name), &value, NULL)) {
@@ -145,23 +146,4 @@ static void delete_user(struct control *control, struct control_request *request
     struct user_call *call = call_create(request, name, 200);
     credentials_delete(&call->writes, bytes_text(name));
     call_commit(control, call);
-}
-
-bool control_users(struct control *control, struct control_request *request)
-{
-    static const char all[] = "/v1/users", one[] = "/v1/users/";
-    bool is_all = strcmp(request->path, all) == 0;
-    bool is_one = strncmp(request->path, one, sizeof(one) - 1) == 0;
-    if (!is_all && !is_one)
-        return false;
-    if (is_all && strcmp(request->method, "GET") == 0)
-        list_users(control, request);
-    else if (is_all && strcmp(request->method, "POST") == 0)
-        set_user(control, request);
-    else if (is_one && strcmp(request->method, "DELETE") == 0)
-        delete_user(control, request, request->path + sizeof(one) - 1);
-    else
-        request->respond(
-            request, 405, control_error("%s does not support %s", request->path, request->method));
-    return true;
 }

@@ -85,6 +85,7 @@ int millrace_ask(
     memcpy(call.method, what, (size_t)(space - what));
     call.request = (struct control_request){ .method = call.method,
         .path = space + 1,
+        .query = "",
         .respond = responded,
         .respond_text = responded_text };
     int code = library_call(broker, &call.call, -1);

@@ -51,6 +51,11 @@ def found_all(pattern: str, text: str, row_start: str) -> list[tuple[str, ...]]:
     return rows
 
 
+def text_of(literals: str) -> str:
+    """Join adjacent string literals of C."""
+    return "".join(re.findall(r'"([^"]*)"', literals))
+
+
 # ---- commands ----------------------------------------------------------------------------------
 
 def commands(program: str) -> str:
@@ -74,11 +79,9 @@ TOPIC_KEY = (rf'^    {{ "([\w.]+)", (?:NULL|"([\w.]+)"), ("[^"]*"|FOREVER),\s*({
 
 def topic_keys() -> str:
     """Return the table of topic settings. No command prints their descriptions, so read the source."""
-    def text_of(literals: str) -> str:
-        return str(2**63 - 1) if literals == "FOREVER" else "".join(re.findall(r'"([^"]*)"', literals))
     rows = found_all(TOPIC_KEY, (ROOT / "storage" / "topic_config.c").read_text(), r'^    { "')
     return table(["key", "default", "default from", "meaning"], (
-        [code(key), code(text_of(default)), code(broker_key),
+        [code(key), code(str(2**63 - 1) if default == "FOREVER" else text_of(default)), code(broker_key),
          ("" if has_effect == "true" else "Without effect. ") + prose(text_of(meaning))]
         for key, broker_key, default, meaning, has_effect in rows))
 
@@ -137,8 +140,24 @@ def functions(program: str) -> str:
     return table(["function", "result"], ([code(call), prose(result)] for call, result in rows))
 
 
+# ---- the control API ---------------------------------------------------------------------------
+
+ROUTE = rf'^    {{ "([A-Z]+)", "([^"]+)", \w+,\s*[\w |]+,\s*({TEXTS}),\s*({TEXTS}),\s*({TEXTS})}}'
+
+
+def routes(program: str) -> str:
+    """Return the table of routes. No command prints it, so read the source."""
+    def row(method: str, pattern: str, body: str, response: str, purpose: str) -> list[str]:
+        status, *members = text_of(response).split()
+        return [code(f"{method} {pattern}"), prose(text_of(purpose)), ", ".join(map(code, text_of(body).split())),
+                status, ", ".join(map(code, members))]
+    rows = found_all(ROUTE, (ROOT / "broker" / "control" / "routes.c").read_text(), r'^    { "')
+    return table(["request", "purpose", "body", "status", "response"], (row(*found) for found in rows))
+
+
 PAGES: dict[str, Callable[[str], str]] = {
-    "commands.md": commands, "configuration.md": configuration, "settings.md": settings, "sql-reference.md": functions}
+    "commands.md": commands, "configuration.md": configuration, "settings.md": settings, "sql-reference.md": functions,
+    "control-api.md": routes}
 
 
 def main() -> int:

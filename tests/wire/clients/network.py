@@ -518,6 +518,22 @@ def test_control_tells_the_status():
         assert not broker.socket.exists()
 
 
+def test_control_finds_the_route():
+    with harness.Broker() as broker:
+        for request, status, text in [
+                ("GET /v1/status/", 404, "unknown path /v1/status/"),
+                ("DELETE /v1/processors/", 404, "unknown path"),
+                ("DELETE /v1/topics/", 404, "there is no topic ''"),
+                ("DELETE /v1/users/a%20b/c?d", 404, "there is no user 'a b/c'"),
+                ("DELETE /v1/processors/skip", 404, "skip"),
+                ("DELETE /v1/processors/a/skip", 405, "/v1/processors/a/skip does not support DELETE"),
+                ("GET /v1/sql/1", 405, "does not support GET"),
+                ("PUT /v1/acls", 409, "no authorizer"),
+                ("GET /v1/%zz", 400, "the path is malformed")]:
+            code, answer = control(broker, f"{request} HTTP/1.1\r\n\r\n".encode())
+            assert code == status and text in answer["error"], (request, code, answer)
+
+
 def test_control_takes_no_nonsense():
     with harness.Broker() as broker:
         assert control(broker, b"\x16\x03\x01\r\n\r\n")[0] == 400

@@ -72,7 +72,8 @@ class Routes:
 
     def __init__(self, broker):
         self.broker = broker
-        rows = re.findall(r"(?m)^\| `([A-Z]+ /\S+)` \|(.*)\| (\d+) \|(.*)\|$", (MANUAL / "control-api.md").read_text())
+        rows = re.findall(r"(?m)^\| `([A-Z]+ /\S+)` \|.*\|(.*)\| (\d+) \|(.*)\|$",
+                          (MANUAL / "control-api.md").read_text())
         self.rows = {route: (body, int(status), response) for route, body, status, response in rows}
         self.unused = set(self.rows)
 

@@ -1,83 +1,14 @@
-/* control_api.c - handles the requests of the control API. See tools/manual/control-api.md. */
+/* control_processors.c - requests of the control API that list, load and move processors. */
 #include <errno.h>
 #include <stdio.h>
-#include <unistd.h>
 
-#include "broker/control/control.h"
-#include "broker/metrics/metrics_json.h"
-#include "broker/request/request.h"
+#include "broker/control/routes.h"
 #include "processors/engine/processors.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
 #include "protocol/text/url_passwords.h"
 
-static json_t *listeners_as_json(const struct listeners *listeners)
-{
-    json_t *array = json_array();
-    for (size_t i = 0; i < listeners->count; i++) {
-        const struct listener *listener = &listeners->items[i];
-        json_t *one = json_pack("{s:s, s:s, s:i, s:I}", "name", listener->config->name, "host",
-            listener->config->host, "port", (int)listener->port, "connections",
-            (json_int_t)listener->connections);
-        (void)json_array_append_new(array, one); /* fails only if memory runs out */
-    }
-    return array;
-}
-
-static json_t *storage_as_json(const struct storage *storage)
-{
-    struct storage_stats stats = storage_stats(storage);
-    return json_pack("{s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I}", "topics",
-        (json_int_t)storage_topic_count(storage), "partitions",
-        (json_int_t)storage_log_count(storage), "batches", (json_int_t)stats.batches, "bytes",
-        (json_int_t)stats.bytes, "wal_writes", (json_int_t)stats.wal_writes, "wal_syncs",
-        (json_int_t)stats.wal_syncs, "writebacks", (json_int_t)stats.writebacks, "checkpoints",
-        (json_int_t)stats.checkpoints, "replayed_records", (json_int_t)stats.replayed_records,
-        "recovery_us", (json_int_t)(stats.recovery_ns / 1000));
-}
-
-static json_t *memory_as_json(const struct broker *broker)
-{
-    const struct broker_config *config = broker->config;
-    json_int_t frames = (json_int_t)broker->memory.frames + (json_int_t)broker->memory.oversized;
-    return json_pack("{s:I, s:I, s:I, s:I}", "limit", (json_int_t)config->memory_limit, "frames",
-        frames, "requests", (json_int_t)broker->memory.requests, "answers",
-        (json_int_t)broker->memory.responses);
-}
-
-static void respond_with_status(struct control *control, struct control_request *request)
-{
-    const struct broker *broker = control->broker;
-    const struct broker_counters *counters = &broker->counters;
-    int64_t up_ns =
-        clock_monotonic_ns(broker->platform->clock) - control->options.source.started_ns;
-    json_t *response = json_pack("{s:s, s:i, s:s, s:s, s:s, s:i, s:I, s:o, s:I, s:o, s:o, s:o}",
-        "version", MILLRACE_VERSION, "pid", (int)getpid(), "data", broker->config->log_dir, "disk",
-        broker->platform->disk->table->name, "cluster_id", broker_cluster_id(broker), "node_id",
-        (int)broker->config->node_id, "up_ms", (json_int_t)(up_ns / CLOCK_NS_PER_MS), "listeners",
-        listeners_as_json(control->options.source.listeners), "connections",
-        (json_int_t)broker->connection_count, "counters",
-        json_pack("{s:I, s:I, s:I, s:I, s:I, s:I}", "connections",
-            (json_int_t)counters->connections, "refused", (json_int_t)counters->refused, "requests",
-            (json_int_t)counters->requests, "bytes_in", (json_int_t)counters->bytes_in, "bytes_out",
-            (json_int_t)counters->bytes_out, "bad_frames", (json_int_t)counters->bad_frames),
-        "storage", storage_as_json(broker->storage), "memory", memory_as_json(broker));
-    (void)json_object_set_new(response, "authorizer", json_boolean(broker->config->authorizer));
-    if (response)
-        request->respond(request, 200, response);
-    else
-        request->respond(request, 500, control_error("the status cannot be written as JSON"));
-}
-
-static void respond_with_metrics(struct control *control, struct control_request *request)
-{
-    int64_t now_ns = clock_monotonic_ns(control->broker->platform->clock);
-    request->respond(request, 200,
-        json_pack("{s:I, s:o}", "time_ms", (json_int_t)(now_ns / CLOCK_NS_PER_MS), "metrics",
-            metrics_json(&control->options.source)));
-}
-
-/* ---- processors: list ---- */
+/* ---- list ---- */
 
 static json_t *text_as_json(const char *text)
 {
@@ -176,14 +107,15 @@ static bool add_processor(void *context, const struct processors_info *info)
     return true;
 }
 
-static void list_processors(struct control *control, struct control_request *request)
+void control_list_processors(
+    struct control *control, struct control_request *request, const char *unused)
 {
     json_t *array = json_array();
     processors_each(control->broker->processors, add_processor, array);
     request->respond(request, 200, json_pack("{s:o}", "processors", array));
 }
 
-/* ---- processors: load, unload ---- */
+/* ---- load, unload ---- */
 
 static int http_status(int status)
 {
@@ -256,7 +188,7 @@ static const char *read_load(
     return NULL;
 }
 
-static void load_processor(struct control *control, struct control_request *request)
+void control_load(struct control *control, struct control_request *request, const char *unused)
 {
     struct load_call *call = mem_zalloc(1, sizeof(*call));
     struct setting *settings = mem_zalloc(
@@ -298,32 +230,22 @@ static void unload_done(struct processors_unload *unload, int status)
     mem_free(call);
 }
 
-static void unload_processor(
-    struct control *control, struct control_request *request, const char *name)
+void control_unload(struct control *control, struct control_request *request, const char *name)
 {
     struct unload_call *call = mem_zalloc(1, sizeof(*call));
     call->request = request;
     call->name = mem_strdup(name);
     call->unload.name = call->name;
-    call->unload.forget = request->forget;
-    call->unload.keep_dead_letters = request->keep_dead_letters;
+    call->unload.keep_dead_letters = strcmp(request->query, "forget=state") == 0;
+    call->unload.forget =
+        call->unload.keep_dead_letters || strcmp(request->query, "forget=true") == 0;
     call->unload.done = unload_done;
     processors_unload(control->broker->processors, &call->unload);
 }
 
-/* Return the NAME of the path /v1/processors/NAME<action>, or NULL for any other path. The caller
- * frees it with mem_free. */
-static char *action_path_name(const char *path, const char *action)
-{
-    static const char one[] = "/v1/processors/";
-    size_t len = strlen(path), others = sizeof(one) - 1 + strlen(action);
-    if (strncmp(path, one, sizeof(one) - 1) != 0 || len <= others ||
-        strcmp(path + len - strlen(action), action) != 0)
-        return NULL;
-    return mem_strndup(path + sizeof(one) - 1, len - others);
-}
+/* ---- skip ---- */
 
-static void skip_records(struct control *control, struct control_request *request, const char *name)
+void control_skip(struct control *control, struct control_request *request, const char *name)
 {
     char error[PROCESSORS_ERROR_SIZE];
     int skipped = processors_skip(control->broker->processors, name, error, sizeof(error));
@@ -334,7 +256,7 @@ static void skip_records(struct control *control, struct control_request *reques
             request, 200, json_pack("{s:o, s:i}", "name", text_as_json(name), "skipped", skipped));
 }
 
-/* ---- processors: rewind ---- */
+/* ---- rewind ---- */
 
 struct rewind_call {
     struct processors_rewind rewind;
@@ -377,8 +299,7 @@ static bool read_rewind_position(struct processors_rewind *rewind, const json_t 
     return false;
 }
 
-static void rewind_processor(
-    struct control *control, struct control_request *request, const char *name)
+void control_rewind(struct control *control, struct control_request *request, const char *name)
 {
     struct rewind_call *call = mem_zalloc(1, sizeof(*call));
     json_t *config = json_object_get(request->body, "config"), *value;
@@ -406,100 +327,4 @@ static void rewind_processor(
     request->respond(request, 400,
         control_error(
             "\"to\" must be earliest, latest, or offset, tail or time with a \"number\""));
-}
-
-/* ---- choose the handler of a request ---- */
-
-static bool is_method(const struct control_request *request, const char *method)
-{
-    return strcmp(request->method, method) == 0;
-}
-
-/* Requests with a fixed path that support POST only. */
-static const struct {
-    const char *path;
-    void (*handle)(struct control *control, struct control_request *request);
-} posts[] = {
-    { "/v1/backup", control_backup },
-    { "/v1/faults", control_fault },
-    { "/v1/sql", control_sql },
-    { "/v1/time", control_time },
-    { "/v1/topics", control_create_topic },
-};
-
-/* Return the index in `posts`, or its size. */
-static size_t find_post(const struct control_request *request)
-{
-    size_t i = 0;
-    while (i < ARRAY_COUNT(posts) && strcmp(request->path, posts[i].path) != 0)
-        i++;
-    return i;
-}
-
-/* Process a request for the tasks of a processor. Returns false for any other request. */
-static bool handle_tasks(struct control *control, struct control_request *request)
-{
-    char *name = action_path_name(request->path, "/tasks");
-    if (!name)
-        return false;
-    if (is_method(request, "GET"))
-        control_export_tasks(control, request, name);
-    else if (is_method(request, "POST"))
-        control_import_tasks(control, request, name);
-    else
-        request->respond(
-            request, 405, control_error("%s does not support %s", request->path, request->method));
-    mem_free(name);
-    return true;
-}
-
-void control_handle(struct control *control, struct control_request *request)
-{
-    if (control_users(control, request) || control_acls(control, request) ||
-        handle_tasks(control, request))
-        return;
-    static const char processors[] = "/v1/processors", one[] = "/v1/processors/";
-    static const char topic[] = "/v1/topics/", cursor[] = "/v1/sql/";
-    bool is_one =
-        strncmp(request->path, one, sizeof(one) - 1) == 0 && request->path[sizeof(one) - 1] != 0;
-    bool is_list = strcmp(request->path, processors) == 0;
-    bool is_status = strcmp(request->path, "/v1/status") == 0;
-    bool is_metrics = strcmp(request->path, "/v1/metrics") == 0;
-    char *skipped = action_path_name(request->path, "/skip");
-    char *rewound = action_path_name(request->path, "/rewind");
-    char *queried = action_path_name(request->path, "/query");
-    size_t post = find_post(request);
-    bool is_topic = strncmp(request->path, topic, sizeof(topic) - 1) == 0;
-    bool is_cursor = strncmp(request->path, cursor, sizeof(cursor) - 1) == 0;
-    if (is_status && is_method(request, "GET"))
-        respond_with_status(control, request);
-    else if (is_metrics && is_method(request, "GET"))
-        respond_with_metrics(control, request);
-    else if (is_list && is_method(request, "GET"))
-        list_processors(control, request);
-    else if (is_list && is_method(request, "POST"))
-        load_processor(control, request);
-    else if (skipped && is_method(request, "POST"))
-        skip_records(control, request, skipped);
-    else if (rewound && is_method(request, "POST"))
-        rewind_processor(control, request, rewound);
-    else if (queried && is_method(request, "POST"))
-        control_query(control, request, queried);
-    else if (is_one && !skipped && !rewound && !queried && is_method(request, "DELETE"))
-        unload_processor(control, request, request->path + sizeof(one) - 1);
-    else if (post < ARRAY_COUNT(posts) && is_method(request, "POST"))
-        posts[post].handle(control, request);
-    else if (is_cursor && (is_method(request, "POST") || is_method(request, "DELETE")))
-        control_sql_cursor(control, request, request->path + sizeof(cursor) - 1);
-    else if (is_topic && is_method(request, "DELETE"))
-        control_delete_topic(control, request, request->path + sizeof(topic) - 1);
-    else if (is_status || is_metrics || is_list || is_one || is_topic || is_cursor ||
-             post < ARRAY_COUNT(posts))
-        request->respond(
-            request, 405, control_error("%s does not support %s", request->path, request->method));
-    else
-        request->respond(request, 404, control_error("unknown path %s", request->path));
-    mem_free(skipped);
-    mem_free(rewound);
-    mem_free(queried);
 }

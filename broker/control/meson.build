@@ -1,0 +1,15 @@
+broker_sources += files(
+  'control.c',
+  'control_acls.c',
+  'control_backup.c',
+  'control_processors.c',
+  'control_query.c',
+  'control_sql.c',
+  'control_status.c',
+  'control_tasks.c',
+  'control_tests.c',
+  'control_topics.c',
+  'control_users.c',
+  'routes.c',
+  'state_json.c',
+)
