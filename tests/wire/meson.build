@@ -53,6 +53,7 @@ client_tests = {
   'processors/cluster_runner': 600,
   'processors/misbehaving': 300,
   'processors/process': 300,
+  'processors/process_agreement': 300,
   'processors/process_modules': 300,
   'processors/process_query': 300,
   'processors/process_records': 300,

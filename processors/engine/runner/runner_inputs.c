@@ -214,7 +214,7 @@ void runner_update_idle(struct runner *runner, int64_t now)
     if (growth_align(runner))
         return;
     if (runner->processor->bounded) {
-        task->finish = runner_has_ended(runner);
+        task->finish = runner->index != TASK_GLOBAL && runner_has_ended(runner);
         runner->step_needed |= activity_update_bounded(&runner->activity) || task->finish;
         return;
     }

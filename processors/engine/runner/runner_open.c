@@ -33,6 +33,8 @@ static void runner_add_input(struct runner *runner, const struct task_checkpoint
     bool internal = runner->processor->settings.internal[input];
     if (internal) /* its end is known only when the processor that writes it has finished */
         begin.stop_at = INT64_MAX;
+    if (runner->index == TASK_GLOBAL && runner->processor->bounded) /* it has no checkpoint */
+        begin.stop_at = begin.first_end;
     int64_t end = growth_end(runner->processor, log);
     (void)task_add_input(runner->task, input, log->partition, log->topic->id, &begin);
     runner->inputs =

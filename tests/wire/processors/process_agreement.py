@@ -1,0 +1,92 @@
+#!/usr/bin/env python3
+"""`process test` and `process run --until-end -b` write the same records as a bounded run in the broker."""
+
+import json
+import pathlib
+import random
+import sys
+import tempfile
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
+import harness
+
+EXAMPLES = harness.BUILD / "processors"
+PARTITIONS = 3
+START_MS = 1_700_000_000_000
+
+
+def records(count, step_ms, make, seed=1):
+    """Records with the keys and values that `make` returns. Their times rise, except for some that are late."""
+    choice, now, made = random.Random(seed), START_MS, []
+    for _ in range(count):
+        now += choice.randrange(step_ms)
+        key, value = make(choice)
+        made.append({"key": key, "value": value, "timestamp": now - choice.choice([0] * 9 + [20 * step_ms])})
+    return made
+
+
+def produce(broker, topic, made, partitions=PARTITIONS):
+    harness.millrace("topics", "create", topic, "-p", partitions, broker=broker)
+    harness.millrace("produce", topic, "-J", "-q", broker=broker, input="".join(json.dumps(one) + "\n" for one in made))
+
+
+def consume(broker, topics):
+    return b"".join(harness.millrace("consume", topic, "--json", broker=broker).stdout for topic in topics)
+
+
+def by_key(lines):
+    """The records of each key in their order. The order of different tasks is not defined."""
+    found = {}
+    for one in harness.json_lines(lines):
+        found.setdefault((one["topic"].removeprefix("b-"), one["key"]), []).append(
+            (one["partition"], one["timestamp"], one["value"], one["headers"]))
+    return found
+
+
+def check(file, inputs, outputs):
+    """Run a file in the three ways. `inputs` has the records of each topic."""
+    with harness.Broker({"num.partitions": PARTITIONS}) as broker:
+        for topic, made in inputs.items():
+            produce(broker, topic, made)
+        harness.millrace("process", "run", file, "--until-end", broker=broker)
+        expected = by_key(consume(broker, outputs))
+        assert {topic for topic, _ in expected} == set(outputs), expected
+        renamed = [word for topic in outputs for word in ("-c", f"output.{topic}=b-{topic}")]
+        harness.millrace("process", "run", file, "--until-end", "-b", broker.bootstrap, *renamed)
+        tested = harness.millrace("process", "test", file, "-", "-p", PARTITIONS, input=consume(broker, inputs)).stdout
+        for way, lines in (("run -b", consume(broker, [f"b-{topic}" for topic in outputs])), ("test", tested)):
+            found = by_key(lines)
+            for key in expected.keys() | found.keys():
+                assert found.get(key) == expected.get(key), (way, key, found.get(key), expected.get(key))
+
+
+def test_session_windows_and_late_records():
+    clicks = records(300, 8000, lambda choice: (choice.choice("abcdefgh"), ""))
+    check(EXAMPLES / "sessions.so", {"clicks": clicks}, ["sessions", "late-clicks"])
+
+
+def test_two_streams_and_timers():
+    def make(choice):
+        return f"o{choice.randrange(40)}", str(choice.randrange(100))
+    check(EXAMPLES / "join.so", {"orders": records(200, 400_000, make), "payments": records(200, 400_000, make, 2)},
+          ["paid", "unpaid"])
+
+
+def test_a_global_table():
+    customers = records(50, 1000, lambda choice: (choice.choice("abcde"), str(choice.randrange(100))))
+    orders = records(200, 250, lambda choice: (choice.choice("pqrstu"), f'{{"customer":"{choice.choice("abcdef")}"}}'))
+    check(EXAMPLES / "enrich.so", {"orders": orders, "customers": customers}, ["orders-enriched"])
+
+
+def test_a_continuous_query():
+    with tempfile.TemporaryDirectory() as directory:
+        script = pathlib.Path(directory, "query.sql")
+        script.write_text("CREATE STREAM clicks (page VARCHAR);\n"
+                          "CREATE TABLE views AS SELECT page, COUNT(*) AS n FROM clicks\n"
+                          "WINDOW TUMBLING (SIZE 10 SECONDS) GROUP BY page EMIT FINAL;\n")
+        clicks = records(300, 500, lambda choice: (choice.choice("pqrstu"), f'{{"page":"{choice.choice("abc")}"}}'))
+        check(script, {"clicks": clicks}, ["views"])
+
+
+if __name__ == "__main__":
+    harness.main(globals())
