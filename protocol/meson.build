@@ -46,6 +46,7 @@ protocol_sources = files(
   'text/c_locale.c',
   'text/encoding.c',
   'text/nearest.c',
+  'text/quantity.c',
   'text/terminal.c',
   'text/url_passwords.c',
 )

@@ -2,9 +2,8 @@
  * config_value.c - checks whether a text is a valid value of a key, and converts it to its normal
  * form.
  *
- * A number may have a unit if the name of the key shows what it measures: KiB, MiB, GiB, TiB for
- * bytes; s, min, h, d for milliseconds. The normal form is the plain number, which is what Kafka's
- * tools expect.
+ * A number may have a unit (quantity.h) if the name of the key shows that it measures bytes or
+ * milliseconds. The normal form is the plain number, which is what Kafka's tools expect.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -13,51 +12,16 @@
 #include "broker/config/config_table.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
+#include "protocol/text/quantity.h"
 
-struct unit_name {
-    const char *suffix;
-    int64_t factor;
-};
-
-static const struct unit_name byte_units[] = {
-    { "KiB", INT64_C(1) << 10 },
-    { "MiB", INT64_C(1) << 20 },
-    { "GiB", INT64_C(1) << 30 },
-    { "TiB", INT64_C(1) << 40 },
-    { NULL, 0 },
-};
-
-static const struct unit_name time_units[] = {
-    { "ms", 1 },
-    { "s", 1000 },
-    { "min", INT64_C(60) * 1000 },
-    { "h", INT64_C(3600) * 1000 },
-    { "d", INT64_C(86400) * 1000 },
-    { NULL, 0 },
-};
-
-static const struct unit_name *value_units(const char *name)
+static enum quantity key_quantity(const char *name)
 {
-    static const struct unit_name none[] = { { NULL, 0 } };
     size_t len = strlen(name);
     if (len > 3 && strcmp(name + len - 3, ".ms") == 0)
-        return time_units;
+        return QUANTITY_DURATION;
     if (strstr(name, ".bytes") || strcmp(name, "memory.limit") == 0)
-        return byte_units;
-    return none;
-}
-
-static int value_apply_unit(const struct unit_name *units, const char *text, int64_t *number)
-{
-    while (*text == ' ')
-        text++;
-    if (!*text)
-        return 0;
-    for (; units->suffix; units++) {
-        if (c_strcasecmp(units->suffix, text) == 0)
-            return __builtin_mul_overflow(*number, units->factor, number) ? -EINVAL : 0;
-    }
-    return -EINVAL;
+        return QUANTITY_SIZE;
+    return QUANTITY_COUNT;
 }
 
 int config_number(const char *text, int64_t min, int64_t max, int64_t *ret_number)
@@ -75,13 +39,9 @@ int config_number(const char *text, int64_t min, int64_t max, int64_t *ret_numbe
 static int value_check_number(
     const struct config_key *key, const char *text, char **ret_text, struct out *why)
 {
-    const struct unit_name *units = value_units(key->name);
-    int64_t min = key->min, max = key->max;
-    char *end;
-    errno = 0;
-    int64_t number = strtoimax(text, &end, 10);
-    bool bad = errno || end == text || value_apply_unit(units, end, &number);
-    if (!bad && number >= min && number <= max) {
+    enum quantity kind = key_quantity(key->name);
+    int64_t min = key->min, max = key->max, number;
+    if (quantity_read(bytes_text(text), kind, 1, &number) == 0 && number >= min && number <= max) {
         *ret_text = mem_printf("%" PRId64, number);
         return 0;
     }
@@ -94,9 +54,9 @@ static int value_check_number(
         out_text(why, " of 32 bits");
     if (max > INT32_MAX && max < INT64_MAX)
         out_printf(why, " and at most %" PRId64, max);
-    if (units == byte_units)
+    if (kind == QUANTITY_SIZE)
         out_text(why, " (a unit may follow: KiB, MiB, GiB)");
-    if (units == time_units)
+    if (kind == QUANTITY_DURATION)
         out_text(why, " (a unit may follow: ms, s, min, h, d)");
     return -EINVAL;
 }

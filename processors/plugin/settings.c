@@ -15,6 +15,7 @@
 #include "processors/plugin/module.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/nearest.h"
+#include "protocol/text/quantity.h"
 #include "protocol/text/url_passwords.h"
 
 #define DAYS_400_MS (INT64_C(400) * 24 * 3600 * 1000)
@@ -47,38 +48,15 @@ size_t settings_list_count(const void *const *list)
 
 /* ---- numbers --------------------------------------------------------------------------------- */
 
-struct suffix {
-    const char *text;
-    int64_t factor;
-};
-
-static const struct suffix no_suffixes[] = { { "", 1 }, { NULL, 0 } };
-static const struct suffix duration_suffixes[] = { { "", 1 }, { "ms", 1 }, { "s", 1000 },
-    { "m", 60000 }, { "h", 3600000 }, { "d", 86400000 }, { NULL, 0 } };
-static const struct suffix size_suffixes[] = { { "", 1 }, { "k", 1 << 10 }, { "m", 1 << 20 },
-    { "g", 1 << 30 }, { NULL, 0 } };
-
-static int parse_suffixed_number(const char *text, const struct suffix *suffixes, int64_t *ret)
+static int parse_number(const char *text, enum quantity kind, int64_t *ret)
 {
-    char *end;
-    errno = 0;
-    long long number = strtoll(text, &end, 10);
-    if (errno || end == text || *text == ' ')
-        return -EINVAL;
-    for (; suffixes->text; suffixes++) {
-        if (strcmp(end, suffixes->text) == 0)
-            return __builtin_mul_overflow(number, suffixes->factor, ret) ? -EINVAL : 0;
-    }
-    return -EINVAL;
+    return quantity_read(bytes_text(text), kind, 1, ret);
 }
 
 static int parse_number_within(
-    const char *text, const struct suffix *suffixes, int64_t min, int64_t max, int64_t *ret)
+    const char *text, enum quantity kind, int64_t min, int64_t max, int64_t *ret)
 {
-    int r = parse_suffixed_number(text, suffixes, ret);
-    if (r)
-        return r;
-    return *ret < min || *ret > max ? -EINVAL : 0;
+    return parse_number(text, kind, ret) || *ret < min || *ret > max ? -EINVAL : 0;
 }
 
 static int parse_bool(const char *text, int64_t *ret)
@@ -99,7 +77,7 @@ static int set_start(struct task_settings *settings, const char *value)
 
 static int set_idle_ms(struct task_settings *settings, const char *value)
 {
-    return parse_number_within(value, duration_suffixes, 1, DAYS_400_MS, &settings->idle_ms);
+    return parse_number_within(value, QUANTITY_DURATION, 1, DAYS_400_MS, &settings->idle_ms);
 }
 
 /* Return the index of `value` in `words`, or -EINVAL. */
@@ -135,7 +113,7 @@ static int set_on_error(struct task_settings *settings, const char *value)
 static int set_time_jump_max(struct task_settings *settings, const char *value)
 {
     return parse_number_within(
-        value, duration_suffixes, 1, DAYS_400_MS, &settings->time_jump_max_ms);
+        value, QUANTITY_DURATION, 1, DAYS_400_MS, &settings->time_jump_max_ms);
 }
 
 /* Check the value of `align`, which has no effect (see settings.h). */
@@ -147,35 +125,35 @@ static int set_align(struct task_settings *settings, const char *value)
 
 static int set_commit_interval(struct task_settings *settings, const char *value)
 {
-    return parse_number_within(value, duration_suffixes, 0, 60000, &settings->commit_interval_ms);
+    return parse_number_within(value, QUANTITY_DURATION, 0, 60000, &settings->commit_interval_ms);
 }
 
 static int set_max_record(struct task_settings *settings, const char *value)
 {
-    return parse_number_within(value, duration_suffixes, 1, DAYS_400_MS, &settings->max_record_ms);
+    return parse_number_within(value, QUANTITY_DURATION, 1, DAYS_400_MS, &settings->max_record_ms);
 }
 
 static int set_record_timeout(struct task_settings *settings, const char *value)
 {
     return parse_number_within(
-        value, duration_suffixes, 1, DAYS_400_MS, &settings->record_timeout_ms);
+        value, QUANTITY_DURATION, 1, DAYS_400_MS, &settings->record_timeout_ms);
 }
 
 static int set_memory_max(struct task_settings *settings, const char *value)
 {
     return parse_number_within(
-        value, size_suffixes, 16 << 20, INT64_C(1) << 50, &settings->memory_max);
+        value, QUANTITY_SIZE, 16 << 20, INT64_C(1) << 50, &settings->memory_max);
 }
 
 static int set_workers(struct task_settings *settings, const char *value)
 {
-    return parse_number_within(value, no_suffixes, 1, SETTINGS_WORKERS_MAX, &settings->workers);
+    return parse_number_within(value, QUANTITY_COUNT, 1, SETTINGS_WORKERS_MAX, &settings->workers);
 }
 
 static int set_state_bytes(struct task_settings *settings, const char *value)
 {
     return parse_number_within(
-        value, size_suffixes, 1 << 16, INT64_C(2) << 30, &settings->state_bytes_max);
+        value, QUANTITY_SIZE, 1 << 16, INT64_C(2) << 30, &settings->state_bytes_max);
 }
 
 static int set_compression(struct task_settings *settings, const char *value)
@@ -251,7 +229,7 @@ static const char *field_of(const char *key, const char *name)
 static int set_window_top(struct parse *parse, const struct setting *given, uint32_t *top)
 {
     int64_t number;
-    if (parse_suffixed_number(given->value, no_suffixes, &number))
+    if (parse_number(given->value, QUANTITY_COUNT, &number))
         return settings_refuse(parse, "%s=%s: expected a number", given->key, given->value);
     if (number < 0 || number > 100000)
         return settings_refuse(
@@ -290,7 +268,7 @@ static int set_window(struct parse *parse, const struct setting *given, const ch
             { "grace.ms", &window->grace_ms }, { "every.ms", &window->every_ms } };
         for (size_t j = 0; j < ARRAY_COUNT(fields); j++) {
             if (strcmp(field, fields[j].name) == 0)
-                return parse_suffixed_number(given->value, duration_suffixes, fields[j].to)
+                return parse_number(given->value, QUANTITY_DURATION, fields[j].to)
                            ? settings_refuse(parse,
                                  "%s=%s: expected a duration, such as 10000 or 10s", given->key,
                                  given->value)
@@ -318,7 +296,7 @@ static int set_store(struct parse *parse, const struct setting *given, const cha
             return settings_refuse(parse, "%s: a window store has no time to live", given->key);
         int64_t least = store->decl->kind == MR_STORE_TIMED;
         if (parse_number_within(
-                given->value, duration_suffixes, least, 10 * DAYS_400_MS, &store->ttl_ms))
+                given->value, QUANTITY_DURATION, least, 10 * DAYS_400_MS, &store->ttl_ms))
             return settings_refuse(parse, "%s=%s: expected a duration from %s to 4000d", given->key,
                 given->value, least ? "1" : "0 (for ever)");
         return 0;
@@ -378,10 +356,10 @@ static const char *type_expects(uint16_t type)
 static int parse_declared_value(uint16_t type, const char *text, int64_t *ret)
 {
     switch (type) {
-    case MR_INT: return parse_suffixed_number(text, no_suffixes, ret);
+    case MR_INT: return parse_number(text, QUANTITY_COUNT, ret);
     case MR_BOOL: return parse_bool(text, ret);
-    case MR_DURATION: return parse_suffixed_number(text, duration_suffixes, ret);
-    case MR_SIZE: return parse_suffixed_number(text, size_suffixes, ret);
+    case MR_DURATION: return parse_number(text, QUANTITY_DURATION, ret);
+    case MR_SIZE: return parse_number(text, QUANTITY_SIZE, ret);
     default: return 0;
     }
 }

@@ -158,7 +158,7 @@ static bool read_offset(struct bytes *text, int *ret)
     if ((!west && !skip_char(text, '+')) || !read_digits(text, 2, 0, &hours))
         return false;
     (void)skip_char(text, ':');
-    if ((text->len && !read_digits(text, 2, 0, &minutes)) || hours > 18 || minutes > 59)
+    if ((text->len && !read_digits(text, 2, 0, &minutes)) || hours > 23 || minutes > 59)
         return false;
     *ret = (hours * 3600 + minutes * 60) * (west ? -1 : 1);
     return true;

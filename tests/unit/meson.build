@@ -49,6 +49,7 @@ unit_tests = {
   'protocol/kafka/uuid': [protocol_dep],
   'protocol/text/encoding': [protocol_dep],
   'protocol/text/nearest': [protocol_dep],
+  'protocol/text/quantity': [protocol_dep],
   'protocol/text/terminal': [protocol_dep],
   'protocol/text/url_passwords': [protocol_dep],
   'storage/storage': [storage_test_dep],

@@ -19,6 +19,7 @@
 
 #include "protocol/base/mem.h"
 #include "protocol/text/nearest.h"
+#include "protocol/text/quantity.h"
 #include "protocol/text/terminal.h"
 
 enum { PATH_SIZE = 128, ERROR_SIZE = 512, HELP_COLUMN = 30 };
@@ -52,26 +53,38 @@ static void *option_field(struct settings *settings, const struct option *option
     return (char *)settings + option->offset;
 }
 
+/* The names of values, as the help shows them, that may have a unit. */
+static const struct measure {
+    const char *value, *hint;
+    enum quantity kind;
+    int64_t plain; /* the unit of the option's field, in bytes or milliseconds */
+} measures[] = {
+    { "SECONDS", " (seconds, or with a unit: 5min)", QUANTITY_DURATION, 1000 },
+    { "BYTES", " (bytes, or with a unit: 64KiB)", QUANTITY_SIZE, 1 },
+    { "MIB", " (MiB, or with a unit: 2GiB)", QUANTITY_SIZE, 1 << 20 },
+    { NULL, "", QUANTITY_COUNT, 1 },
+};
+
 static int option_set_integer(
     const struct option *option, const char *text, int64_t *ret, char *error, size_t error_size)
 {
-    char *end;
+    const struct measure *measure = measures;
+    char max[32] = "";
+    int64_t value;
 
-    errno = 0;
-    intmax_t value = strtoimax(text, &end, 10);
-    if (errno || end == text || *end || value < option->min || value > option->max) {
-        if (option->max == INT64_MAX)
-            (void)snprintf(error, error_size,
-                "--%s needs a whole number from %" PRId64 ", not '%s'", option->name, option->min,
-                text);
-        else
-            (void)snprintf(error, error_size,
-                "--%s needs a whole number from %" PRId64 " to %" PRId64 ", not '%s'", option->name,
-                option->min, option->max, text);
-        return -EINVAL;
+    while (measure->value && strcmp(measure->value, option->value) != 0)
+        measure++;
+    if (quantity_read(bytes_text(text), measure->kind, measure->plain, &value) == 0 &&
+        value % measure->plain == 0) {
+        *ret = value / measure->plain;
+        if (*ret >= option->min && *ret <= option->max)
+            return 0;
     }
-    *ret = value;
-    return 0;
+    if (option->max != INT64_MAX)
+        (void)snprintf(max, sizeof(max), " to %" PRId64, option->max);
+    (void)snprintf(error, error_size, "--%s needs a whole number from %" PRId64 "%s, not '%s'%s",
+        option->name, option->min, max, text, measure->hint);
+    return -EINVAL;
 }
 
 static int option_set(struct settings *settings, const struct option *option, const char *text,

@@ -13,10 +13,10 @@
 #include <stdarg.h>
 
 #include "protocol/base/mem.h"
+#include "protocol/formats/iso_time.h"
 #include "protocol/formats/json/json_text.h"
 #include "protocol/text/base64.h"
 #include "tools/cli/text.h"
-#include "tools/cli/when.h"
 
 /* ---- to JSON -------------------------------------------------------------------------------- */
 
@@ -316,9 +316,11 @@ static int read_timestamp(struct reading *reading, struct bytes json, struct rec
         int error = read_string(reading, json, &text);
         if (error)
             return error;
-        if (when_parse_iso((const char *)text.data, &record->timestamp_ms) == 0 &&
-            record->timestamp_ms >= 0)
+        struct iso_time time;
+        if (iso_time_read(text, &time) == 0 && time.ms >= 0) {
+            record->timestamp_ms = time.ms;
             return 0;
+        }
     } else if (read_integer(json, &record->timestamp_ms) && record->timestamp_ms >= -1) {
         return 0;
     }

@@ -30,8 +30,6 @@ int64_t when_now_ms(void);
  *     -90s, -10m, -2h, -1d             before now
  * Returns 0 or -EINVAL. */
 int when_parse(const char *text, int64_t now_ms, struct when *ret) MUST_CHECK;
-/* Parse a date or a time in the ISO 8601 forms above. Returns 0 or -EINVAL. */
-int when_parse_iso(const char *text, int64_t *ret_ms) MUST_CHECK;
 
 /* The time zones of when_write. */
 enum when_zone { WHEN_UTC, WHEN_LOCAL };

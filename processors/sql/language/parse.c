@@ -7,6 +7,7 @@
 
 #include "processors/sql/language/words.h"
 #include "protocol/text/c_locale.h"
+#include "protocol/text/quantity.h"
 
 void *sql_new(struct arena *arena, size_t size)
 {
@@ -158,52 +159,18 @@ bool parse_enter(struct sql_parser *parser)
 
 /* ---- intervals ------------------------------------------------------------------------------- */
 
-/* Return how many ms a unit has; 0: it is unknown, or it has no fixed length. */
-static int64_t unit_ms(struct bytes unit)
+static bool interval_in_range(int64_t ms)
 {
-    static const struct {
-        const char *names[4];
-        int64_t ms;
-    } units[] = { { { "ms", "millis", "millisecond" }, 1 }, { { "s", "sec", "second" }, 1000 },
-        { { "m", "min", "minute" }, 60000 }, { { "h", "hour" }, 3600000 },
-        { { "d", "day" }, 86400000 }, { { "week" }, 604800000 } };
-    struct bytes singular = unit;
-    if (unit.len > 3 && (unit.data[unit.len - 1] | 0x20) == 's' && !word_equal(unit, "millis"))
-        singular.len--;
-    for (size_t i = 0; i < ARRAY_COUNT(units); i++) {
-        for (size_t j = 0; j < ARRAY_COUNT(units[i].names) && units[i].names[j]; j++) {
-            if (word_equal(singular, units[i].names[j]))
-                return units[i].ms;
-        }
-    }
-    return 0;
-}
-
-/* Multiply a number of up to 15 digits, perhaps with a fraction, by a unit. */
-static bool scale_interval(struct bytes number, int64_t unit, int64_t *ret_ms)
-{
-    char text[24] = "", *end;
-    if (number.len == 0 || number.len > 15 || !unit)
-        return false;
-    memcpy(text, number.data, number.len);
-    double value = c_strtod(text, &end) * (double)unit;
-    if (*end || value < 0 || value > 1e15 || value != (double)(int64_t)value)
-        return false;
-    *ret_ms = (int64_t)value;
-    return true;
+    return ms >= 0 && ms <= INT64_C(1000000000000000);
 }
 
 bool sql_interval_text(struct bytes text, int64_t *ret_ms)
 {
-    size_t digits = 0, from, to = text.len;
-    while (digits < text.len && (c_isdigit(text.data[digits]) || text.data[digits] == '.'))
-        digits++;
-    for (from = digits; from < to && text.data[from] == ' ';)
-        from++;
-    while (to > from && text.data[to - 1] == ' ')
-        to--;
-    int64_t unit = from == to ? 1 : unit_ms(bytes_of(text.data + from, to - from));
-    return scale_interval(bytes_of(text.data, digits), unit, ret_ms);
+    int64_t ms;
+    if (quantity_read(text, QUANTITY_INTERVAL, 1, &ms) || !interval_in_range(ms))
+        return false;
+    *ret_ms = ms;
+    return true;
 }
 
 int64_t parse_interval(struct sql_parser *parser)
@@ -216,12 +183,14 @@ int64_t parse_interval(struct sql_parser *parser)
         return 0;
     }
     parser->token++;
-    bool has_unit = parser->token->kind == TOKEN_WORD && unit_ms(parser->token->text);
-    if (has_unit && scale_interval(token->text, unit_ms(parser->token->text), &ms)) {
+    int64_t unit = parser->token->kind == TOKEN_WORD
+                       ? quantity_unit(parser->token->text, QUANTITY_INTERVAL)
+                       : 0;
+    if (quantity_scale(token->text, unit, &ms) == 0 && interval_in_range(ms)) {
         parser->token++;
         return ms;
     }
-    if (!has_unit && token->kind == TOKEN_STRING && sql_interval_text(token->text, &ms))
+    if (!unit && token->kind == TOKEN_STRING && sql_interval_text(token->text, &ms))
         return ms;
     if (parse_sees_word(parser, 0, "month") || parse_sees_word(parser, 0, "year") ||
         parse_sees_word(parser, 0, "months") || parse_sees_word(parser, 0, "years"))

@@ -112,7 +112,7 @@ TEST(settings, refuses_invalid_settings)
         { { "completely.other", "1" }, "has no key 'completely.other'" },
         { { "start", "late" }, "expected earliest or latest" },
         { { "idle.ms", "0" }, "expected a duration" },
-        { { "idle.ms", "5 s" }, "expected a duration" },
+        { { "idle.ms", "5M" }, "expected a duration" },
         { { "idle.ms", "99999999999999999999" }, "expected a duration" },
         { { "idle.ms", "9223372036854775807d" }, "expected a duration" },
         { { "idle.advance", "fast" }, "elapsed, wallclock or none" },

@@ -7,7 +7,7 @@
 struct brew {
     struct settings settings;
     const char *bean;
-    int64_t cups;
+    int64_t cups, steep_s, memory_mb;
     struct texts extras;
     bool hot, sweet;
 };
@@ -19,6 +19,10 @@ static const struct option shared_options[] = {
 static const struct option own_options[] = {
     { 'b', "bean", "NAME", "which", "arabica", OPTION_TEXT, offsetof(struct brew, bean), 0, 0 },
     { 'c', "cups", "N", "how many", "1", OPTION_INTEGER, offsetof(struct brew, cups), 1, 12 },
+    { 0, "steep", "SECONDS", "how long", NULL, OPTION_INTEGER, offsetof(struct brew, steep_s), 0,
+        600 },
+    { 0, "memory", "MIB", "how much", NULL, OPTION_INTEGER, offsetof(struct brew, memory_mb), 1,
+        4096 },
     { 'e', "extra", "TEXT", "more", NULL, OPTION_TEXTS, offsetof(struct brew, extras), 0, 0 },
     { 's', "sweet", NULL, "sugar", NULL, OPTION_SWITCH, offsetof(struct brew, sweet), 0, 0 },
     { 0 },
@@ -116,6 +120,18 @@ TEST(command, option_value_may_begin_with_a_dash)
     done(&p);
 }
 
+TEST(command, durations_and_sizes_may_have_units)
+{
+    struct parsed p = PARSE("pot", "--steep", "90", "--memory", "2g");
+    struct parsed q = PARSE("pot", "--steep", "1.5min", "--memory", "2048");
+
+    cr_assert(p.result == 0 && q.result == 0, "%s%s", p.error, q.error);
+    cr_assert(p.brew.steep_s == 90 && q.brew.steep_s == 90);
+    cr_assert(p.brew.memory_mb == 2048 && q.brew.memory_mb == 2048);
+    done(&p);
+    done(&q);
+}
+
 TEST(command, help_needs_no_arguments)
 {
     struct parsed p = PARSE("--help");
@@ -146,6 +162,9 @@ TEST(command, refuses_invalid_command_lines)
     REFUSED("not ''", "pot", "--cups=");
     REFUSED("not '3x'", "pot", "-c3x");
     REFUSED("not '99999999999999999999'", "pot", "-c", "99999999999999999999");
+    REFUSED("not '3s'", "pot", "-c3s");
+    REFUSED("not '500ms' (seconds", "pot", "--steep", "500ms");
+    REFUSED("from 0 to 600, not '1h'", "pot", "--steep", "1h");
     REFUSED("an argument is missing", "--hot");
     REFUSED("unexpected argument 'c'", "a", "b", "c");
 }

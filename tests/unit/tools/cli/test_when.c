@@ -38,6 +38,7 @@ TEST(when, reads_times)
     expect("2026-01-01T00:00:01.123456Z", WHEN_TIME, INT64_C(1767225601123));
     expect("2026-01-01T02:00:00+02:00", WHEN_TIME, INT64_C(1767225600000));
     expect("2025-12-31T18:30:00-0530", WHEN_TIME, INT64_C(1767225600000));
+    expect("2026-01-01T23:59+23:59", WHEN_TIME, INT64_C(1767225600000));
     expect("2000-03-01 00:00:00", WHEN_TIME, INT64_C(951868800000));
     expect("1969-12-31T23:59:59", WHEN_TIME, -1000);
 }
@@ -46,6 +47,8 @@ TEST(when, reads_times_before_now)
 {
     expect("-90s", WHEN_TIME, now_ms - 90000);
     expect("-10m", WHEN_TIME, now_ms - 600000);
+    expect("-10min", WHEN_TIME, now_ms - 600000);
+    expect("-1.5 hours", WHEN_TIME, now_ms - 5400000);
     expect("-2h", WHEN_TIME, now_ms - 7200000);
     expect("-1d", WHEN_TIME, now_ms - 86400000);
 }
@@ -56,7 +59,7 @@ TEST(when, refuses_invalid_positions)
         "+5", " 5", "9223372036854775808", "-99999999999999d", "2026-13-01", "2026-02-29",
         "2026-00-10", "2026-1-1", "2026-01-01T", "2026-01-01T24:00", "2026-01-01T10",
         "2026-01-01T10:00:60", "2026-01-01T10:00:00.", "2026-01-01T10:00:00+25:00",
-        "2026-01-01T10:00:00 Z", "2026-01-01T10:00:00Zx", "0000-01-01" };
+        "2026-01-01T10:00:00 Z", "2026-01-01T10:00:00Zx", "-1M", "-5 ", "--5s" };
 
     for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++) {
         struct when when;
@@ -91,12 +94,9 @@ TEST(when, prints_what_it_parses)
     for (int64_t time_ms = 0; time_ms < INT64_C(253402300800000);
          time_ms += INT64_C(86399999 * 29)) {
         struct out out = { 0 };
-        int64_t again;
         when_write(&out, time_ms, WHEN_UTC);
         out_bytes(&out, "", 1);
-        cr_assert_eq(
-            when_parse_iso((const char *)out.data, &again), 0, "%s", (const char *)out.data);
-        cr_assert_eq(again, time_ms, "%s", (const char *)out.data);
+        expect((const char *)out.data, WHEN_TIME, time_ms);
         out_done(&out);
     }
 }
