@@ -52,6 +52,7 @@ processors_sources = isolation_sources + files(
   'plugin/internal_topics.c',
   'plugin/module.c',
   'plugin/module_copy.c',
+  'plugin/selection.c',
   'plugin/settings.c',
   'plugin/settings_keys.c',
   'plugin/targets.c',

@@ -1,102 +1,53 @@
-/* driver.c - chooses the processors to run, their settings and their order. See driver.h. */
+/* driver.c - takes the input, runs the processors in order, and sums up. See driver.h. */
 #include "processors/driver/driver.h"
 
 #include <errno.h>
 #include <stdio.h>
 
 #include "processors/driver/run.h"
-#include "processors/plugin/internal_topics.h"
-#include "processors/plugin/module.h"
 #include "protocol/base/mem.h"
 
-/* ---- settings -------------------------------------------------------------------------------- */
-
-/* Split the settings of the driver into keys and values. Returns -EINVAL if one has no "=". */
-static int parse_settings(
-    struct driver *driver, const struct driver_config *config, char *error, size_t error_size)
+struct driver *driver_create(const struct driver_config *config, char *error, size_t error_size)
 {
-    driver->given = mem_zalloc(config->setting_count, sizeof(*driver->given));
-    for (size_t i = 0; i < config->setting_count; i++) {
-        int r = settings_split(config->settings[i], &driver->given[i], error, error_size);
-        if (r)
-            return r;
-        driver->given_count++;
+    struct driver *driver = mem_zalloc(1, sizeof(*driver));
+    driver->config = *config;
+    if (selection_init(&driver->selection, config->module, config->name, config->settings,
+            config->setting_count, error, error_size)) {
+        driver_destroy(driver);
+        return NULL;
     }
-    return 0;
-}
-
-static int read_settings(
-    struct driver *driver, struct run_processor *processor, char *error, size_t error_size)
-{
-    const mr_processor *const alone[] = { processor->declaration, NULL };
-    int r = settings_init_shared(&processor->settings, processor->declaration,
-        driver->config.processor ? alone : driver->config.module->processors, driver->given,
-        driver->given_count, error, error_size);
-    processor->has_settings = r == 0;
-    if (r == 0 && !driver->config.processor)
-        internal_topics_set(
-            &processor->settings, driver->config.module, driver->config.module->name);
-    processor->settings.compression = CODEC_NONE;
-    return r;
-}
-
-/* ---- the topics of the input ----------------------------------------------------------------- */
-
-/* Return whether a processor writes this topic. */
-bool run_is_written(const struct driver *driver, const char *topic)
-{
+    driver->processor_count = driver->selection.count;
+    driver->processors = mem_zalloc(driver->processor_count, sizeof(*driver->processors));
     for (size_t i = 0; i < driver->processor_count; i++) {
-        const struct task_settings *settings = &driver->processors[i].settings;
-        for (size_t j = 0; j < settings->output_count; j++) {
-            if (strcmp(settings->outputs[j], topic) == 0)
-                return true;
-        }
+        const struct selected_processor *from = &driver->selection.processors[i];
+        driver->processors[i].settings = &from->settings;
+        driver->processors[i].declaration = from->settings.processor;
+        run_add_topics(driver, &driver->processors[i], from);
     }
-    return false;
+    driver->default_topic = driver_topic(driver, true, 1) ? NULL : driver_topic(driver, true, 0);
+    return driver;
 }
 
-/* Return whether the topic is an input of a processor before this one. */
-static bool is_read_before(const struct driver *driver, size_t processor, const char *topic)
+void driver_destroy(struct driver *driver)
 {
-    for (size_t i = 0; i < processor; i++) {
-        if (run_find_input(&driver->processors[i], topic) >= 0)
-            return true;
-    }
-    return false;
+    if (!driver)
+        return;
+    for (size_t i = 0; i < driver->processor_count; i++)
+        run_processor_done(&driver->processors[i]);
+    run_topics_done(driver);
+    selection_done(&driver->selection);
+    mem_free(driver->processors);
+    buffer_pool_done(&driver->buffers);
+    mem_free(driver);
 }
 
-/* List the topics that the processors read but do not write. Returns their number; *ret is the last
- * one. */
-static size_t list_inputs(const struct driver *driver, struct out *names, const char **ret)
-{
-    size_t count = 0;
-    for (size_t i = 0; i < driver->processor_count; i++) {
-        const struct task_settings *settings = &driver->processors[i].settings;
-        for (size_t j = 0; j < settings->input_count; j++) {
-            const char *topic = settings->inputs[j];
-            if (run_is_written(driver, topic) || is_read_before(driver, i, topic))
-                continue;
-            out_printf(names, "%s'%s'", count++ ? ", " : "", topic);
-            *ret = topic;
-        }
-    }
-    return count;
-}
-
-/* Find the topic of records that name none: the only input, or NULL if there are several. */
-static void choose_default_topic(struct driver *driver)
-{
-    struct out names = { 0 };
-    const char *topic = NULL;
-    driver->default_topic = list_inputs(driver, &names, &topic) == 1 ? topic : NULL;
-    out_done(&names);
-}
+/* ---- adding records -------------------------------------------------------------------------- */
 
 static int refuse_topic(const struct driver *driver, const char *topic, char *error, size_t size)
 {
     struct out names = { 0 };
-    const char *last;
-    (void)list_inputs(driver, &names, &last);
+    for (size_t i = 0; driver_topic(driver, true, i); i++)
+        out_printf(&names, "%s'%s'", i ? ", " : "", driver_topic(driver, true, i));
     if (topic)
         (void)snprintf(error, size, "'%s' is not an input topic; expected %.*s", topic,
             (int)names.len, (const char *)names.data);
@@ -107,71 +58,19 @@ static int refuse_topic(const struct driver *driver, const char *topic, char *er
     return -EINVAL;
 }
 
-/* ---- create and destroy ---------------------------------------------------------------------- */
-
-static int choose_processors(struct driver *driver, char *error, size_t error_size)
+/* Return the input that reads a topic, or else the one that is declared with its name; -1: none. */
+static int find_input(const struct task_settings *settings, const char *topic)
 {
-    const mr_processor *const *all = driver->config.module->processors;
-    const char *wanted = driver->config.processor;
-    size_t count = settings_list_count((const void *const *)all);
-    struct out names = { 0 };
-    driver->processors = mem_zalloc(count, sizeof(*driver->processors));
-    for (size_t i = 0; i < count; i++) {
-        out_printf(&names, "%s'%s'", i ? ", " : "", all[i]->name);
-        if (!wanted || strcmp(wanted, all[i]->name) == 0)
-            driver->processors[driver->processor_count++].declaration = all[i];
+    for (size_t i = 0; i < settings->input_count; i++) {
+        if (strcmp(settings->inputs[i], topic) == 0)
+            return (int)i;
     }
-    if (!driver->processor_count)
-        (void)snprintf(error, error_size, "there is no processor '%s'; the file has %.*s", wanted,
-            (int)names.len, (const char *)names.data);
-    out_done(&names);
-    return driver->processor_count ? 0 : -ENOENT;
+    for (size_t i = 0; i < settings->input_count; i++) {
+        if (strcmp(settings->processor->inputs[i]->topic, topic) == 0)
+            return (int)i;
+    }
+    return -1;
 }
-
-struct driver *driver_create(const struct driver_config *config, char *error, size_t error_size)
-{
-    struct driver *driver = mem_zalloc(1, sizeof(*driver));
-    driver->config = *config;
-    int r = parse_settings(driver, config, error, error_size);
-    if (r == 0)
-        r = choose_processors(driver, error, error_size);
-    for (size_t i = 0; r == 0 && i < driver->processor_count; i++) {
-        struct run_processor *processor = &driver->processors[i];
-        r = read_settings(driver, processor, error, error_size);
-        processor->inputs = mem_zalloc(processor->settings.input_count, sizeof(struct run_input));
-    }
-    if (r) {
-        driver_destroy(driver);
-        return NULL;
-    }
-    choose_default_topic(driver);
-    return driver;
-}
-
-void driver_destroy(struct driver *driver)
-{
-    if (!driver)
-        return;
-    for (size_t i = 0; i < driver->processor_count; i++)
-        run_processor_done(&driver->processors[i]);
-    for (size_t i = 0; i < driver->topic_count; i++) {
-        mem_free(driver->topics[i]->name);
-        mem_free(driver->topics[i]->ends);
-        mem_free(driver->topics[i]);
-    }
-    for (size_t i = 0; i < driver->given_count; i++) {
-        mem_free((void *)(uintptr_t)driver->given[i].key);
-        mem_free((void *)(uintptr_t)driver->given[i].value);
-    }
-    mem_free(driver->given);
-    mem_free(driver->processors);
-    mem_free(driver->topics);
-    mem_free(driver->readers);
-    buffer_pool_done(&driver->buffers);
-    mem_free(driver);
-}
-
-/* ---- adding records -------------------------------------------------------------------------- */
 
 int driver_add(struct driver *driver, const struct driver_input *input,
     const struct record_view *record, char *error, size_t error_size)
@@ -180,7 +79,7 @@ int driver_add(struct driver *driver, const struct driver_input *input,
     size_t readers = 0;
     for (size_t i = 0; topic && i < driver->processor_count; i++) {
         struct run_processor *processor = &driver->processors[i];
-        int found = run_find_input(processor, topic);
+        int found = find_input(processor->settings, topic);
         if (found < 0)
             continue;
         struct listed_record *added = records_add(&processor->records, record);
@@ -206,10 +105,12 @@ static bool must_wait(const struct driver *driver, const struct run_processor *p
 {
     for (size_t i = 0; i < driver->processor_count; i++) {
         const struct run_processor *other = &driver->processors[i];
-        for (size_t j = 0; !other->done && other != processor && j < other->settings.output_count;
+        for (size_t j = 0; !other->done && other != processor && j < other->settings->output_count;
              j++) {
-            if (run_find_input(processor, other->settings.outputs[j]) >= 0)
-                return true;
+            for (size_t k = 0; k < processor->settings->input_count; k++) {
+                if (processor->inputs[k].topic == other->targets[j])
+                    return true;
+            }
         }
     }
     return false;
@@ -275,7 +176,8 @@ bool driver_summary(const struct driver *driver, size_t index, struct driver_sum
         return false;
     const struct run_processor *processor = &driver->processors[index];
     size_t capacity = 0;
-    *ret = (struct driver_summary){ .processor = processor->declaration->name };
+    *ret = (struct driver_summary){ .processor = processor->declaration->name,
+        .dead_topic = processor->targets[processor->target_count - 1]->name };
     for (uint32_t i = 0; i < processor->task_count; i++) {
         const struct task *task = processor->tasks[i].task;
         ret->records += task->counters.records;
@@ -307,10 +209,10 @@ const char *driver_read_store(const struct driver *driver, size_t processor, siz
     void (*each)(void *context, const struct state_row *row), void *context)
 {
     if (processor >= driver->processor_count ||
-        store >= driver->processors[processor].settings.store_count)
+        store >= driver->processors[processor].settings->store_count)
         return NULL;
     const struct run_processor *from = &driver->processors[processor];
     for (uint32_t i = 0; i < from->task_count; i++)
         read_task(from->tasks[i].task, (uint32_t)store, each, context);
-    return settings_store_name(&from->settings.stores[store]);
+    return settings_store_name(&from->settings->stores[store]);
 }

@@ -24,17 +24,18 @@
 enum { DRIVER_PARTITIONS_MAX = 10000, DRIVER_REASON_SIZE = 1024 };
 #define DRIVER_NO_TAG UINT64_MAX
 
-/* A record that a processor has written. Everything is valid until the called function returns. */
+/* A record that a processor has written. `topic` is valid as long as the driver. */
 struct driver_output {
     const char *topic;
     int32_t partition;
     int64_t offset;
+    bool dead; /* it is a dead letter */
     const struct record_view *record;
 };
 
 struct driver_config {
-    const mr_module *module;     /* must outlive the driver */
-    const char *processor;       /* run only this one; NULL: all processors of the module */
+    const mr_module *module;
+    const char *name;            /* selects the processors: see selection_init */
     const char *const *settings; /* KEY=VALUE; each processor gets those that it declares */
     size_t setting_count;
     /* of each topic, unless an output declares another number; 0: as many as the records name */
@@ -50,8 +51,8 @@ struct driver_config {
 
 struct driver;
 
-/* Returns NULL, with a message in `error`, if there is no such processor or if a setting is wrong.
- */
+/* Create a driver. Returns NULL, with a message in `error`, if a setting is wrong. What `config`
+ * points to must outlive the driver. */
 struct driver *driver_create(const struct driver_config *config, char *error, size_t error_size);
 void driver_destroy(struct driver *driver);
 
@@ -66,10 +67,9 @@ struct driver_input {
 int driver_add(struct driver *driver, const struct driver_input *input,
     const struct record_view *record, char *error, size_t error_size) MUST_CHECK;
 
-/* Call `each` for every topic that the processors read but do not write (`input`), and for every
- * topic that they write, except for internal topics and dead letters. */
-void driver_each_topic(const struct driver *driver,
-    void (*each)(void *context, const char *topic, bool input), void *context);
+/* Return the topic with this index among those that the processors read but do not write (`input`),
+ * or among those that they write for others, except for dead letters; NULL after the last one. */
+const char *driver_topic(const struct driver *driver, bool input, size_t index);
 /* Set the number of partitions of such a topic, in place of driver_config.partitions. Call it
  * before driver_run. */
 void driver_set_partitions(struct driver *driver, const char *topic, int32_t partitions);
@@ -90,7 +90,7 @@ const char *driver_running(const struct driver *driver, uint64_t *ret_tag);
 
 /* The counters of a processor: the sums of all its tasks. */
 struct driver_summary {
-    const char *processor;
+    const char *processor, *dead_topic;
     uint64_t records, emitted, late, dropped, dead; /* see struct task_counters in task.h */
     /* The counters of the plugin (`count` in mr_host). The caller frees the array with mem_free. */
     struct driver_metric {

@@ -11,6 +11,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "processors/plugin/module.h"
+#include "processors/plugin/targets.h"
 #include "protocol/base/mem.h"
 
 enum {
@@ -20,22 +22,34 @@ enum {
 
 /* ---- tasks ----------------------------------------------------------------------------------- */
 
-/* Count the partitions of each input, and from these the tasks and the logs. */
-static void count_logs(const struct driver *driver, struct run_processor *processor)
+/* Choose the unknown numbers of partitions of the topics as a broker does, and count the
+ * tasks and the logs. Returns 0, or -EINVAL with a message in driver.reason. */
+static int count_partitions(struct driver *driver, struct run_processor *processor)
 {
-    bool one_task = processor->declaration->flags & MR_P_ONE_TASK;
-    processor->task_count = 1;
-    for (size_t i = 0; i < processor->settings.input_count; i++) {
-        struct run_input *input = &processor->inputs[i];
-        if (!input->partitions)
-            input->partitions = driver->partitions;
-        input->first_log = processor->log_count;
-        processor->log_count += (size_t)input->partitions;
+    const struct task_settings *settings = processor->settings;
+    int32_t partitions[MODULE_TOPICS_MAX], most = 1;
+    for (size_t i = 0; i < settings->input_count; i++) {
+        struct run_topic *topic = processor->inputs[i].topic;
         bool global = processor->declaration->inputs[i]->role == MR_IN_GLOBAL;
+        if (!topic->partitions)
+            topic->partitions = driver->partitions;
+        partitions[i] = topic->partitions;
+        processor->inputs[i].first_log = processor->log_count;
+        processor->log_count += (size_t)partitions[i];
         processor->has_globals |= global;
-        if (!one_task && !global && (uint32_t)input->partitions > processor->task_count)
-            processor->task_count = (uint32_t)input->partitions;
+        most = !global && partitions[i] > most ? partitions[i] : most;
     }
+    for (size_t i = 0; i < processor->target_count; i++) {
+        struct run_topic *topic = processor->targets[i];
+        if (topic && !topic->partitions && i < settings->output_count)
+            topic->partitions = processor->declaration->outputs[i]->partitions;
+        if (topic && !topic->partitions)
+            topic->partitions = topic->internal ? most : driver->partitions;
+    }
+    int32_t tasks = processor->declaration->flags & MR_P_ONE_TASK ? 1 : most;
+    processor->task_count = (uint32_t)tasks;
+    return targets_check_joined(
+        settings, partitions, tasks, driver->reason, sizeof(driver->reason));
 }
 
 static void create_tasks(struct run_processor *processor)
@@ -44,15 +58,15 @@ static void create_tasks(struct run_processor *processor)
     processor->tasks = mem_zalloc(processor->task_count + 1, sizeof(*processor->tasks));
     processor->logs = mem_zalloc(processor->log_count, sizeof(*processor->logs));
     for (uint32_t i = 0; i < processor->task_count; i++)
-        processor->tasks[i].task = task_create(&processor->settings, (int32_t)i);
+        processor->tasks[i].task = task_create(processor->settings, (int32_t)i);
     if (processor->has_globals)
         processor->tasks[processor->task_count].task =
-            task_create(&processor->settings, TASK_GLOBAL);
+            task_create(processor->settings, TASK_GLOBAL);
     for (uint32_t i = 0; i < processor->task_count; i++)
         processor->tasks[i].task->global = processor->tasks[processor->task_count].task;
-    for (size_t i = 0; i < processor->settings.input_count; i++) {
+    for (size_t i = 0; i < processor->settings->input_count; i++) {
         const struct run_input *input = &processor->inputs[i];
-        for (int32_t partition = 0; partition < input->partitions; partition++) {
+        for (int32_t partition = 0; partition < input->topic->partitions; partition++) {
             struct run_log *log = &processor->logs[input->first_log + (size_t)partition];
             struct task_checkpoint_input start = task_checkpoint_input_new(0);
             start.first_end = INT64_MAX; /* MR_IN_FIRST applies to all records */
@@ -70,15 +84,12 @@ static void create_tasks(struct run_processor *processor)
 /* Set the partition counts of the targets of each task. */
 static void set_target_sizes(const struct run_processor *processor)
 {
-    size_t outputs = processor->settings.output_count;
     for (uint32_t i = 0; i < processor->task_count + processor->has_globals; i++) {
         struct task *task = processor->tasks[i].task;
         for (size_t j = 0; j < task->target_count; j++) {
-            size_t own = j < outputs ? j : outputs;
-            bool changelog = j >= outputs && j + 1 < task->target_count;
+            const struct run_topic *topic = processor->targets[j];
             task->targets[j] = (struct task_target){
-                .partitions = changelog ? (int32_t)processor->task_count
-                                        : processor->targets[own].topic->partitions,
+                .partitions = topic ? topic->partitions : (int32_t)processor->task_count,
                 .size_max = TARGET_SIZE_MAX,
             };
         }
@@ -91,12 +102,12 @@ static void place_records(struct run_processor *processor)
     for (size_t i = 0; i < processor->records.count; i++) {
         struct listed_record *record = &processor->records.records[i];
         struct run_input *input = &processor->inputs[record->input];
-        uint32_t count = (uint32_t)input->partitions;
+        uint32_t count = (uint32_t)input->topic->partitions;
         if (record->partition < 0 && record->keyed)
             record->partition = (int32_t)(record->hash % count);
         else if (record->partition < 0)
             record->partition = (int32_t)(input->unkeyed++ % count);
-        record->partition %= input->partitions;
+        record->partition %= input->topic->partitions;
         record->log = (uint32_t)(input->first_log + (size_t)record->partition);
         const mr_in_decl *declared = processor->declaration->inputs[record->input];
         record->first = declared->flags & MR_IN_FIRST || declared->role == MR_IN_GLOBAL;
@@ -238,9 +249,10 @@ static int run_input(struct driver *driver, struct run_processor *processor, str
 /* Set the time of the internal topics: no later record belongs to a time before it. */
 static void set_internal_time(const struct run_processor *processor, int64_t time)
 {
-    for (size_t i = 0; i < processor->settings.input_count; i++) {
+    for (size_t i = 0; i < processor->settings->input_count; i++) {
         const struct run_input *input = &processor->inputs[i];
-        for (size_t j = 0; processor->settings.internal[i] && j < (size_t)input->partitions; j++) {
+        for (size_t j = 0; processor->settings->internal[i] && j < (size_t)input->topic->partitions;
+             j++) {
             const struct run_log *log = &processor->logs[input->first_log + j];
             processor->tasks[log->task].task->inputs[log->slot].time.clock.time = time;
         }
@@ -333,16 +345,19 @@ int run_processor(
     struct driver *driver, struct run_processor *processor, struct driver_failure *ret)
 {
     struct driver_records *records = &processor->records;
-    count_logs(driver, processor);
-    run_open_targets(driver, processor);
+    int r = count_partitions(driver, processor);
     create_tasks(processor);
+    if (r) {
+        *ret =
+            (struct driver_failure){ processor->declaration->name, driver->reason, DRIVER_NO_TAG };
+        return -ECANCELED;
+    }
     set_target_sizes(processor);
     place_records(processor);
-    records_order(records, processor->log_count, processor->settings.time_jump_max_ms,
-        driver->config.now_ms + processor->settings.time_jump_max_ms);
+    records_order(records, processor->log_count, processor->settings->time_jump_max_ms,
+        driver->config.now_ms + processor->settings->time_jump_max_ms);
     number_records(processor);
     driver->clock_ms = first_time(records);
-    int r = 0;
     for (size_t from = 0, to; r == 0 && from < records->count; from = to) {
         to = find_group_end(driver, records, from);
         r = call_wall_timers(driver, processor, records->records[from].time, ret);
@@ -363,13 +378,9 @@ void run_processor_done(struct run_processor *processor)
         task_destroy(processor->tasks[i].task);
     for (size_t i = 0; i < processor->log_count; i++)
         out_done(&processor->logs[i].chunk);
-    for (size_t i = 0; processor->targets && i <= processor->settings.output_count; i++)
-        mem_free(processor->targets[i].readers);
     records_done(&processor->records);
     mem_free(processor->tasks);
     mem_free(processor->logs);
     mem_free(processor->targets);
     mem_free(processor->inputs);
-    if (processor->has_settings)
-        settings_done(&processor->settings);
 }

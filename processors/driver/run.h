@@ -1,27 +1,23 @@
-/* run.h - types and functions that driver.c and run.c share. */
+/* run.h - types and functions that the files of the driver share. */
 #ifndef PROCESSORS_DRIVER_RUN_H
 #define PROCESSORS_DRIVER_RUN_H
 
 #include "processors/driver/driver.h"
 #include "processors/driver/records.h"
+#include "processors/plugin/selection.h"
 #include "processors/task/task.h"
 
-/* A topic that processors write. */
+/* A topic that processors read or write. */
 struct run_topic {
-    char *name;
-    int32_t partitions; /* 0: no processor has been started that writes it */
-    int64_t *ends;      /* the next offset of each partition */
-};
-
-/* An input that reads a topic of another processor. */
-struct run_reader {
-    struct run_processor *processor;
-    uint16_t input;
-};
-
-struct run_target {
-    struct run_topic *topic;
-    struct run_reader *readers;
+    const char *name;
+    int32_t partitions; /* 0: not known yet */
+    int64_t *ends;      /* the next offset of each partition, once a processor has written */
+    bool written;       /* it is an output */
+    bool internal;      /* it is an internal topic whose readers run, too */
+    struct run_reader {
+        struct run_processor *processor;
+        uint16_t input;
+    } * readers;
     size_t reader_count, reader_capacity;
 };
 
@@ -35,18 +31,19 @@ struct run_log {
 };
 
 struct run_input {
-    int32_t partitions;
+    struct run_topic *topic;
     size_t first_log; /* index of the log of partition 0 */
     uint64_t unkeyed; /* number of records without a key, which go to the partitions in turn */
 };
 
 struct run_processor {
     const mr_processor *declaration;
-    struct task_settings settings;
-    bool has_settings, done;
+    const struct task_settings *settings;
+    bool done;
     struct driver_records records;
     struct run_input *inputs;   /* as many as the processor declares */
-    struct run_target *targets; /* the outputs, then the dead-letter topic */
+    struct run_topic **targets; /* in the order of targets_name; NULL for the changelogs */
+    size_t target_count;
     struct run_log *logs;
     size_t log_count;
     /* The tasks and, if the processor has global tables, the task that reads them as the last one.
@@ -60,12 +57,11 @@ struct run_processor {
 };
 
 struct driver {
-    struct driver_config config; /* its settings are parsed into `given` */
-    struct setting *given;
-    size_t given_count;
+    struct driver_config config;
+    struct selection selection;
     struct run_processor *processors;
     size_t processor_count;
-    const char *default_topic; /* of records that name none; NULL: there are several inputs */
+    const char *default_topic; /* for records without a topic; NULL: there are several inputs */
     struct run_topic **topics;
     size_t topic_count, topic_capacity;
     int32_t partitions; /* number of partitions of each topic, unless an output declares another */
@@ -79,21 +75,12 @@ struct driver {
     char reason[DRIVER_REASON_SIZE];
 };
 
-/* ---- driver.c -------------------------------------------------------------------------------- */
-
-/* Return whether a processor writes this topic. */
-bool run_is_written(const struct driver *driver, const char *topic);
-
 /* ---- topics.c -------------------------------------------------------------------------------- */
 
-/* Return which input of the processor reads the topic, by its declared name or the one in the
- * settings; -1: none. */
-int run_find_input(const struct run_processor *processor, const char *topic);
-/* Return the topic with this name. Creates it if it is missing; partitions 0: as many as the driver
- * has. */
-struct run_topic *run_open_topic(struct driver *driver, const char *name, int32_t partitions);
-/* Create the topics that the processor writes, and find the inputs that read them. */
-void run_open_targets(struct driver *driver, struct run_processor *processor);
+/* Find or create the topics that the processor reads and writes. */
+void run_add_topics(
+    struct driver *driver, struct run_processor *processor, const struct selected_processor *from);
+void run_topics_done(struct driver *driver);
 /* Pass on the records of a sealed write batch, in the order in which they were written. That is the
  * order of the undo log. Returns 0 or -E2BIG. */
 int run_commit(struct driver *driver, struct run_processor *processor, const struct task *task);

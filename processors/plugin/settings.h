@@ -128,15 +128,6 @@ bool settings_is_common_key(const char *key);
 /* Return whether the processor has the key. If not, settings_init refuses it. */
 bool settings_has_key(const mr_processor *processor, const char *key);
 
-/* Split a text KEY=VALUE. The caller frees both parts. Returns 0, or -EINVAL with a message. */
-int settings_split(
-    const char *text, struct setting *ret, char *error, size_t error_size) MUST_CHECK;
-/* Like settings_init, for one of several processors that share the given settings. It gets those
- * that it has, and refuses those that none of them has. `all` ends with NULL. */
-int settings_init_shared(struct task_settings *settings, const mr_processor *processor,
-    const mr_processor *const *all, const struct setting *given, size_t given_count, char *error,
-    size_t error_size) MUST_CHECK;
-
 static inline bool settings_output_is_internal(const struct task_settings *settings, size_t output)
 {
     return settings->processor->outputs[output]->flags & MR_TOPIC_INTERNAL;

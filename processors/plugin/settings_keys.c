@@ -1,10 +1,7 @@
 /* Finds out which settings a processor has, to distribute those of a module. See settings.h. */
-#include <errno.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "processors/plugin/settings.h"
-#include "protocol/base/mem.h"
 
 /* Return the part of a key after `prefix`, or NULL if the key does not begin so. */
 static const char *after_prefix(const char *key, const char *prefix)
@@ -44,33 +41,4 @@ bool settings_has_key(const mr_processor *processor, const char *key)
             return true;
     }
     return settings_is_common_key(key) || declares_named(processor, key);
-}
-
-int settings_split(const char *text, struct setting *ret, char *error, size_t error_size)
-{
-    const char *equals = strchr(text, '=');
-    if (!equals || equals == text) {
-        (void)snprintf(error, error_size, "a setting must be KEY=VALUE, not '%s'", text);
-        return -EINVAL;
-    }
-    *ret = (struct setting){ mem_strndup(text, (size_t)(equals - text)), mem_strdup(equals + 1) };
-    return 0;
-}
-
-int settings_init_shared(struct task_settings *settings, const mr_processor *processor,
-    const mr_processor *const *all, const struct setting *given, size_t given_count, char *error,
-    size_t error_size)
-{
-    struct setting *own = mem_zalloc(given_count, sizeof(*own));
-    size_t count = 0;
-    for (size_t i = 0; i < given_count; i++) {
-        bool known = false;
-        for (size_t j = 0; all[j]; j++)
-            known |= settings_has_key(all[j], given[i].key);
-        if (!known || settings_has_key(processor, given[i].key))
-            own[count++] = given[i];
-    }
-    int r = settings_init(settings, processor, own, count, error, error_size);
-    mem_free(own);
-    return r;
 }

@@ -61,3 +61,22 @@ int targets_check(const struct task_settings *settings, char *const *targets, si
     }
     return 0;
 }
+
+int targets_check_joined(const struct task_settings *settings, const int32_t *partitions,
+    int32_t tasks, char *error, size_t error_size)
+{
+    size_t first = SIZE_MAX;
+    for (size_t i = 0; i < settings->input_count; i++) {
+        if (!(settings->processor->inputs[i]->flags & MR_IN_COPARTITION))
+            continue;
+        first = i < first ? i : first;
+        if (partitions[i] != partitions[first] &&
+            (partitions[i] % tasks || partitions[first] % tasks)) {
+            (void)snprintf(error, error_size,
+                "topics '%s' and '%s' must have the same number of partitions, but have %d and %d",
+                settings->inputs[first], settings->inputs[i], partitions[first], partitions[i]);
+            return -EINVAL;
+        }
+    }
+    return 0;
+}

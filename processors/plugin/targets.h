@@ -15,5 +15,9 @@ char **targets_name(const struct task_settings *settings, const char *processor,
  * 0, or -EINVAL with a message in `error`. */
 int targets_check(const struct task_settings *settings, char *const *targets, size_t count,
     char *error, size_t error_size) MUST_CHECK;
+/* Check that the inputs with MR_IN_COPARTITION bring each key to the same one of `tasks` tasks.
+ * `partitions` has the number of each input. Returns 0, or -EINVAL with a message in `error`. */
+int targets_check_joined(const struct task_settings *settings, const int32_t *partitions,
+    int32_t tasks, char *error, size_t error_size) MUST_CHECK;
 
 #endif

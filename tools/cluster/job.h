@@ -9,6 +9,7 @@
 #define CLUSTER_JOB_H
 
 #include "processors/loaders/plugin.h"
+#include "processors/plugin/selection.h"
 #include "processors/task/task.h"
 #include "storage/platform/platform.h"
 #include "tools/kafka/session.h"
@@ -43,6 +44,7 @@ struct job_processor {
 struct job {
     const struct job_options *options;
     struct plugin plugin;
+    struct selection selection; /* owns the names and the settings of `processors` */
     struct job_processor *processors;
     size_t processor_count;
 };

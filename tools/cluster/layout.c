@@ -158,22 +158,16 @@ static int layout_check(
 {
     const struct task_settings *settings = &processor->settings;
     int32_t tasks = layout->tasks;
-    size_t first = SIZE_MAX; /* of the inputs with MR_IN_COPARTITION */
     *error = '\0';
+    if (targets_check_joined(settings, layout->inputs, tasks, error, JOB_ERROR_SIZE))
+        return -EINVAL;
     for (size_t i = 0; i < settings->input_count; i++) {
         int32_t count = layout->inputs[i];
-        bool joined = settings->processor->inputs[i]->flags & MR_IN_COPARTITION;
-        first = joined && first == SIZE_MAX ? i : first;
         if (settings->store_count && !is_global(settings, i) && count > tasks && count % tasks)
             (void)snprintf(error, JOB_ERROR_SIZE,
                 "%s has %d partitions, but the state is divided among %d tasks; give the topic a "
                 "multiple of this number",
                 settings->inputs[i], count, tasks);
-        else if (joined && count != layout->inputs[first] &&
-                 (count % tasks || layout->inputs[first] % tasks))
-            (void)snprintf(error, JOB_ERROR_SIZE,
-                "topics '%s' and '%s' must have the same number of partitions, but have %d and %d",
-                settings->inputs[first], settings->inputs[i], layout->inputs[first], count);
     }
     for (size_t i = settings->output_count; i + 1 < processor->target_count; i++) {
         if (layout->targets[i].partitions && layout->targets[i].partitions < tasks)

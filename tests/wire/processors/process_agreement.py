@@ -9,6 +9,7 @@ import tempfile
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 import harness
+import processors
 
 EXAMPLES = harness.BUILD / "processors"
 PARTITIONS = 3
@@ -78,6 +79,14 @@ def test_a_global_table():
     check(EXAMPLES / "enrich.so", {"orders": orders, "customers": customers}, ["orders-enriched"])
 
 
+def test_an_internal_topic_has_the_partitions_of_the_inputs_even_if_they_are_empty():
+    products = "acfghln"  # none of these keys belongs to the last partition
+    prices = [{"key": key, "value": f"price of {key}", "timestamp": START_MS} for key in products]
+    orders = [{"key": f"o{key}", "value": key, "timestamp": START_MS + 1, "partition": 0} for key in products]
+    with tempfile.TemporaryDirectory() as directory:
+        check(processors.build("prices.c", directory), {"orders": orders, "prices": prices}, ["priced"])
+
+
 def test_a_continuous_query():
     with tempfile.TemporaryDirectory() as directory:
         script = pathlib.Path(directory, "query.sql")
@@ -86,6 +95,16 @@ def test_a_continuous_query():
                           "WINDOW TUMBLING (SIZE 10 SECONDS) GROUP BY page EMIT FINAL;\n")
         clicks = records(300, 500, lambda choice: (choice.choice("pqrstu"), f'{{"page":"{choice.choice("abc")}"}}'))
         check(script, {"clicks": clicks}, ["views"])
+
+
+def test_inputs_of_a_join_with_different_partitions_are_refused():
+    with harness.Broker() as broker:
+        for topic, partitions in (("orders", 2), ("payments", 3)):
+            produce(broker, topic, [{"key": key, "value": "1"} for key in "abcdefgh"], partitions)
+        words = ["process", "run", EXAMPLES / "join.so", "--until-end"]
+        for done in (harness.millrace(*words, broker=broker, check=False),
+                     harness.millrace(*words, "-b", broker.bootstrap, check=False)):
+            assert done.returncode == 1 and b"same number of partitions, but have 2 and 3" in done.stderr, done
 
 
 if __name__ == "__main__":

@@ -21,6 +21,7 @@
 #include "broker/control/state_json.h"
 #include "processors/driver/driver.h"
 #include "processors/loaders/plugin.h"
+#include "processors/plugin/module.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/terminal.h"
 #include "storage/platform/clock.h"
@@ -271,6 +272,22 @@ static int load_plugin(struct test *test)
     return EXIT_DONE;
 }
 
+/* Check that the file has the processor that --name asks for. Returns an exit code. */
+static int check_name(const struct test *test)
+{
+    const mr_module *module = test->plugin.module;
+    const char *name = test->settings->name;
+    struct out names = { 0 };
+    if (!name || module_processor(module, name))
+        return EXIT_DONE;
+    for (size_t i = 0; module->processors[i]; i++)
+        out_printf(&names, "%s'%s'", i ? ", " : "", module->processors[i]->name);
+    command_error(&test->settings->settings, "there is no processor '%s'; the file has %.*s", name,
+        (int)names.len, (const char *)names.data);
+    out_done(&names);
+    return EXIT_FAILED;
+}
+
 static int create_driver(struct test *test)
 {
     const struct process_test_settings *settings = test->settings;
@@ -278,7 +295,7 @@ static int create_driver(struct test *test)
     char error[ERROR_TEXT_SIZE];
     const struct driver_config config = {
         .module = test->plugin.module,
-        .processor = settings->name,
+        .name = settings->name,
         .settings = settings->configs.items,
         .setting_count = settings->configs.count,
         .partitions = (int32_t)settings->partitions,
@@ -378,6 +395,8 @@ int process_test_run(struct settings *base)
     struct test test = { .settings = settings };
     arena_init(&test.arena, record_memory_max);
     int code = load_plugin(&test);
+    if (!code)
+        code = check_name(&test);
     if (!code)
         code = create_driver(&test);
     for (size_t i = 0; !code && i + 1 < base->arguments.count; i++)

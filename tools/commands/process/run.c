@@ -3,12 +3,9 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "processors/loaders/plugin.h"
-#include "processors/plugin/module.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/terminal.h"
 #include "tools/cluster/service.h"
@@ -35,75 +32,17 @@ struct run {
     const struct job_options *settings;
     struct plugin plugin;
     struct driver *driver;
-    struct texts inputs, written; /* names of topics */
     struct session producer;
     char id[ID_SIZE]; /* transactional.id of the producer */
     struct run_outputs outputs;
-    char **dead_topics; /* names of the dead-letter topics; as many as processors */
-    uint64_t records, emitted, dead;
 };
 
-static int run_error(const struct run *run, const char *text)
-{
-    command_error(&run->settings->common.settings, "%s", text);
-    return EXIT_FAILED;
-}
-
 /* ---- the processors -------------------------------------------------------------------------- */
-
-/* Return the name of the dead-letter topic. `topic` is the name that the driver uses, which is made
- * of the declared name; or the name of an output. Sets *ret_dead. */
-static const char *name_topic(struct run *run, const char *topic, bool *ret_dead)
-{
-    const mr_processor *const *all = run->plugin.module->processors;
-    const char *name = run->settings->name;
-
-    for (size_t i = 0; i < run->written.count; i++) {
-        if (strcmp(run->written.items[i], topic) == 0)
-            return run->written.items[i];
-    }
-    *ret_dead = true;
-    for (size_t i = 0; all[i]; i++) {
-        size_t len = strlen(all[i]->name);
-        if (strncmp(all[i]->name, topic, len) != 0 || strcmp(topic + len, ".dead") != 0)
-            continue;
-        if (!run->dead_topics[i])
-            run->dead_topics[i] = !name    ? mem_strdup(topic)
-                                  : all[1] ? mem_printf("%s-%s", name, topic)
-                                           : mem_printf("%s.dead", name);
-        return run->dead_topics[i];
-    }
-    return topic;
-}
-
-static void keep_record(void *context, const struct driver_output *output)
-{
-    struct run *run = context;
-    struct driver_output copy = *output;
-    bool dead = false;
-    const char *topic = name_topic(run, output->topic, &dead);
-
-    if (dead)
-        copy.partition = -1;
-    run_outputs_add(&run->outputs, topic, &copy);
-}
 
 static void print_line(void *context, const char *processor, int level, const char *text)
 {
     if (level <= MR_LOG_WARNING)
         terminal_message("%s: %s\n", processor, text);
-}
-
-static void add_topic(void *context, const char *topic, bool input)
-{
-    struct run *run = context;
-    struct texts *topics = input ? &run->inputs : &run->written;
-
-    for (size_t i = 0; i < topics->count; i++) {
-        if (strcmp(topics->items[i], topic) == 0)
-            return;
-    }
-    texts_add(topics, topic);
 }
 
 static int open_driver(struct run *run)
@@ -114,47 +53,32 @@ static int open_driver(struct run *run)
 
     if (code)
         return code;
-    const mr_module *module = run->plugin.module;
-    size_t count = 0;
-    while (module->processors[count])
-        count++;
-    run->dead_topics = mem_zalloc(count, sizeof(*run->dead_topics));
     const struct driver_config config = {
-        .module = module,
-        .processor =
-            settings->name && module_processor(module, settings->name) ? settings->name : NULL,
+        .module = run->plugin.module,
+        .name = settings->name,
         .settings = settings->configs.items,
         .setting_count = settings->configs.count,
         .commit_records = 1000,
         .now_ms = job_wall_ms(),
-        .record = keep_record,
+        .record = run_outputs_add,
         .line = print_line,
-        .context = run,
+        .context = &run->outputs,
     };
     run->driver = driver_create(&config, error, sizeof(error));
     if (!run->driver)
-        return run_error(run, error);
-    driver_each_topic(run->driver, add_topic, run);
-    return EXIT_DONE;
+        command_error(&settings->common.settings, "%s", error);
+    return run->driver ? EXIT_DONE : EXIT_FAILED;
 }
 
 static int run_driver(struct run *run)
 {
     struct driver_failure failure;
-    struct driver_summary sum;
 
-    if (driver_run(run->driver, &failure)) {
-        command_error(&run->settings->common.settings, "%s has failed: %s", failure.processor,
-            failure.reason);
-        return EXIT_FAILED;
-    }
-    for (size_t i = 0; driver_summary(run->driver, i, &sum); i++) {
-        run->records += sum.records;
-        run->emitted += sum.emitted;
-        run->dead += sum.dead;
-        mem_free(sum.metrics);
-    }
-    return EXIT_DONE;
+    if (driver_run(run->driver, &failure) == 0)
+        return EXIT_DONE;
+    command_error(
+        &run->settings->common.settings, "%s has failed: %s", failure.processor, failure.reason);
+    return EXIT_FAILED;
 }
 
 /* ---- the outputs ----------------------------------------------------------------------------- */
@@ -185,13 +109,13 @@ static int open_producer(struct run *run)
     (void)snprintf(
         run->id, sizeof(run->id), "millrace-run-%d-%" PRId64, (int)getpid(), session_now_ms());
     int code = connect_producer(run);
-    for (size_t i = 0; i < run->written.count && !code; i++) {
+    const char *topic;
+    for (size_t i = 0; !code && (topic = driver_topic(run->driver, false, i)); i++) {
         const struct rd_kafka_metadata *metadata;
-        code = session_topic(&run->producer, run->written.items[i], true, &metadata);
+        code = session_topic(&run->producer, topic, true, &metadata);
         if (code)
             continue;
-        driver_set_partitions(
-            run->driver, run->written.items[i], metadata->topics[0].partition_cnt);
+        driver_set_partitions(run->driver, topic, metadata->topics[0].partition_cnt);
         rd_kafka_metadata_destroy(metadata);
     }
     return code;
@@ -217,31 +141,25 @@ static void print_result(const struct run *run)
 {
     const char *name =
         run->settings->name ? run->settings->name : run->plugin.module->processors[0]->name;
+    struct driver_summary one, all = { 0 };
+    struct out notes = { 0 };
 
+    for (size_t i = 0; driver_summary(run->driver, i, &one); i++) {
+        all.records += one.records;
+        all.emitted += one.emitted;
+        all.dead += one.dead;
+        if (one.dead)
+            out_printf(&notes, "bad records are in %s\n", one.dead_topic);
+        mem_free(one.metrics);
+    }
     if (run->settings->common.json)
         print_json(
-            json_pack("{s:s, s:I, s:I, s:I}", "name", name, "records", (json_int_t)run->records,
-                "emitted", (json_int_t)run->emitted, "dead", (json_int_t)run->dead));
+            json_pack("{s:s, s:I, s:I, s:I}", "name", name, "records", (json_int_t)all.records,
+                "emitted", (json_int_t)all.emitted, "dead", (json_int_t)all.dead));
     else
-        terminal_print("%s: %" PRIu64 " records processed, %" PRIu64 " written\n", name,
-            run->records, run->emitted);
-    for (size_t i = 0; run->plugin.module->processors[i] && !run->settings->common.json; i++) {
-        if (run->dead_topics[i])
-            terminal_print("bad records are in %s\n", run->dead_topics[i]);
-    }
-}
-
-static void run_done(struct run *run)
-{
-    run_outputs_done(&run->outputs);
-    session_close(&run->producer);
-    driver_destroy(run->driver);
-    for (size_t i = 0; run->dead_topics && run->plugin.module->processors[i]; i++)
-        mem_free(run->dead_topics[i]);
-    mem_free(run->dead_topics);
-    plugin_close(&run->plugin);
-    texts_done(&run->inputs);
-    texts_done(&run->written);
+        terminal_print("%s: %" PRIu64 " records processed, %" PRIu64 " written\n%.*s", name,
+            all.records, all.emitted, (int)notes.len, notes.len ? (const char *)notes.data : "");
+    out_done(&notes);
 }
 
 static int run_run(struct settings *base)
@@ -253,7 +171,7 @@ static int run_run(struct settings *base)
         return service_run(settings);
     int code = open_driver(&run);
     if (!code)
-        code = run_read_inputs(&settings->common, run.driver, &run.inputs);
+        code = run_read_inputs(&settings->common, run.driver);
     if (!code)
         code = open_producer(&run);
     if (!code)
@@ -264,7 +182,10 @@ static int run_run(struct settings *base)
         wait_until_visible(&run);
         print_result(&run);
     }
-    run_done(&run);
+    run_outputs_done(&run.outputs);
+    session_close(&run.producer);
+    driver_destroy(run.driver);
+    plugin_close(&run.plugin);
     return code;
 }
 

@@ -13,10 +13,9 @@ extern const struct command run_command;
 
 /* ---- run_input.c ----------------------------------------------------------------------------- */
 
-/* Read the topics from their start to their present end, only committed records, and add them to
- * the driver. Also sets the numbers of their partitions. Returns an exit code. */
-int run_read_inputs(
-    const struct common *common, struct driver *driver, const struct texts *topics) MUST_CHECK;
+/* Read the input topics of the driver from their start to their present end, only committed
+ * records, and add them to it. Also sets the numbers of their partitions. Returns an exit code. */
+int run_read_inputs(const struct common *common, struct driver *driver) MUST_CHECK;
 
 /* ---- run_output.c ---------------------------------------------------------------------------- */
 
@@ -35,9 +34,8 @@ struct run_outputs {
     struct out bytes;
 };
 
-/* Add a copy of a record. */
-void run_outputs_add(
-    struct run_outputs *outputs, const char *topic, const struct driver_output *output);
+/* Add a copy of a record. `context` is a struct run_outputs. */
+void run_outputs_add(void *context, const struct driver_output *output);
 /* Send all records in one transaction: readers get all of them or none. Returns an exit code. */
 int run_outputs_send(const struct run_outputs *outputs, struct session *session,
     const struct common *common) MUST_CHECK;

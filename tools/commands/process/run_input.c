@@ -174,17 +174,19 @@ static void reading_done(struct reading *reading)
     mem_free(reading->sources);
 }
 
-int run_read_inputs(const struct common *common, struct driver *driver, const struct texts *topics)
+int run_read_inputs(const struct common *common, struct driver *driver)
 {
     struct reading reading = { .driver = driver };
     int code = open_session(&reading, common);
 
-    reading.sources = mem_zalloc(topics->count, sizeof(*reading.sources));
+    while (driver_topic(driver, true, reading.source_count))
+        reading.source_count++;
+    reading.sources = mem_zalloc(reading.source_count, sizeof(*reading.sources));
     if (!code)
         reading.queue = rd_kafka_queue_new(reading.session.rk);
-    for (size_t i = 0; i < topics->count && !code; i++)
-        code = open_source(&reading, &reading.sources[reading.source_count++], topics->items[i]);
-    for (size_t i = 0; i < topics->count && !code; i++)
+    for (size_t i = 0; i < reading.source_count && !code; i++)
+        code = open_source(&reading, &reading.sources[i], driver_topic(driver, true, i));
+    for (size_t i = 0; i < reading.source_count && !code; i++)
         code = start_source(&reading, &reading.sources[i]);
     if (!code)
         code = read_all(&reading);

@@ -11,15 +11,15 @@ enum { WAIT_MS = 100 };
 
 /* ---- keeping records ------------------------------------------------------------------------- */
 
-void run_outputs_add(
-    struct run_outputs *outputs, const char *topic, const struct driver_output *output)
+void run_outputs_add(void *context, const struct driver_output *output)
 {
+    struct run_outputs *outputs = context;
     const struct record_view *record = output->record;
 
     mem_grow(outputs->records, &outputs->capacity, outputs->count + 1);
     outputs->records[outputs->count++] = (struct run_output){
-        .topic = topic,
-        .partition = output->partition,
+        .topic = output->topic,
+        .partition = output->dead ? -1 : output->partition,
         .header_count = record->header_count,
         .timestamp = record->timestamp,
         .at = outputs->bytes.len,

@@ -194,7 +194,7 @@ static void expect(struct play *play, const char *said)
 
 TEST(driver, writes_records_in_the_order_of_emission)
 {
-    struct play *play = begin((struct driver_config){ .processor = "split" });
+    struct play *play = begin((struct driver_config){ .name = "split" });
     add(play, NULL, -1, 5, "a bb");
     add(play, "lines", -1, 7, "ccc");
     expect(play, "words-0/0@5 a notes-0/0@5 1 words-0/1@5 bb notes-0/1@5 2 "
@@ -203,7 +203,7 @@ TEST(driver, writes_records_in_the_order_of_emission)
 
 TEST(driver, processes_partitions_in_the_order_of_time)
 {
-    struct play *play = begin((struct driver_config){ .processor = "split", .commit_records = 1 });
+    struct play *play = begin((struct driver_config){ .name = "split", .commit_records = 1 });
     add(play, NULL, 1, 30, "d");
     add(play, NULL, 1, 1 << 30, "far"); /* the next record shows that its time is wrong */
     add(play, NULL, 1, 40, "e");
@@ -252,7 +252,7 @@ TEST(driver, does_not_mix_the_times_of_tasks_in_internal_topics)
 
 TEST(driver, leaves_the_last_windows_open_if_it_is_live)
 {
-    struct play *play = begin((struct driver_config){ .processor = "count", .live = true });
+    struct play *play = begin((struct driver_config){ .name = "count", .live = true });
     add(play, NULL, 0, 5, "a");
     add(play, NULL, 0, 15, "a");
     add(play, NULL, 1, 3, "a"); /* this partition does not hold the time back at the end */
@@ -313,12 +313,10 @@ TEST(driver, sums_the_counters_of_all_tasks)
 TEST(driver, refuses_wrong_names)
 {
     char error[256];
-    struct driver_config config = { .module = mr_module_v0(), .processor = "none" };
-    cr_assert(!driver_create(&config, error, sizeof(error)));
-    cr_assert(strstr(error, "'count', 'split'"), "%s", error);
     static const char *const wrong[] = { "wieght=1" };
-    config =
-        (struct driver_config){ .module = mr_module_v0(), .settings = wrong, .setting_count = 1 };
+    const struct driver_config config = {
+        .module = mr_module_v0(), .settings = wrong, .setting_count = 1
+    };
     cr_assert(!driver_create(&config, error, sizeof(error)));
     cr_assert(strstr(error, "did you mean 'weight'"), "%s", error);
 
