@@ -18,8 +18,8 @@
 #include <string.h>
 
 #include "processors/engine/positions.h"
-#include "processors/engine/rescale/growth.h"
 #include "processors/engine/rescale/repartition.h"
+#include "processors/engine/rescale/rescale.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
 #include "storage/write/error_text.h"
@@ -115,7 +115,7 @@ static void undo_one(const struct change *change, struct processor *processor)
     if (!processor->registered) {
         processor_free(processor);
     } else if (replaced && processor->has_settings && !owner->stopping &&
-               growth_reopen(processor)) {
+               rescale_reopen(processor)) {
         processor_start(processor);
     } else {
         processor->state = PROCESSOR_FAILED;
@@ -328,7 +328,7 @@ static bool change_prepare(struct change *change)
         if (p->state == PROCESSOR_QUEUED && (change->status || unloads))
             p->state = PROCESSOR_READY;
         if (p->state == PROCESSOR_MOVING && change->status)
-            repartition_cancel(p->growth->repartition);
+            repartition_cancel(p->rescale->repartition);
     }
     if (change_is_busy(change))
         return false;
@@ -337,7 +337,7 @@ static bool change_prepare(struct change *change)
     /* The partitions of internal topics depend on other processors of the change. */
     change_foreach (change, p) {
         if (!p->leaving && !change->status)
-            growth_open(p);
+            rescale_open(p);
         int r = p->leaving || change->status ? 0 : processor_check_partitions(p);
         if (r)
             change_fail(change, r, "%s", p->reason);
@@ -349,8 +349,8 @@ static bool change_prepare(struct change *change)
             processor_stop(p);
     }
     change_foreach (change, p) {
-        if (!p->leaving && p->state == PROCESSOR_READY && p->growth && p->growth->ready)
-            repartition_begin(p->growth);
+        if (!p->leaving && p->state == PROCESSOR_READY && p->rescale && p->rescale->ready)
+            repartition_begin(p->rescale);
     }
     return !change_is_busy(change);
 }

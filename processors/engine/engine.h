@@ -32,8 +32,8 @@ struct processors {
     struct processor *opening;    /* the processor whose file the work pool is opening, or NULL */
     struct timer watchdog, stop_limit, refused_timer;
     struct runs runs;
-    struct list rewinds;        /* struct processors_rewind */
-    struct list growth_commits; /* struct growth_commit */
+    struct list rewinds;         /* struct processors_rewind */
+    struct list rescale_commits; /* struct rescale_commit */
     /* requests refused at once; refused_timer calls their `done` */
     struct list refused_loads, refused_unloads;
     bool stopping, timed_out;
@@ -55,14 +55,14 @@ void watchdog_fired(struct timer *timer);
 
 /* ---- processors ------------------------------------------------------------------------------ */
 
-/* A worker thread and its worker process, which run tasks one after the other. Task i of a
- * processor runs in lane i modulo the number of lanes. */
-struct lane {
-    struct work *worker;
+/* A thread and its worker process, which run jobs one after the other. Task i of a processor runs
+ * in worker i modulo the number of workers. */
+struct worker {
+    struct work *thread;
     struct worker_process *process; /* runs the plugin; NULL: the thread runs it */
     struct runner *globals;         /* reads the global tables: see globals.h; or NULL */
     /* Runners that restore their state, those with unprocessed input in `restoring_first`. Only one
-     * of them uses the worker at a time: `restorer`, or NULL. See runner_restore.c. */
+     * of them uses the thread at a time: `restorer`, or NULL. See runner_restore.c. */
     struct list restoring_first, restoring;
     struct runner *restorer;
 };
@@ -125,8 +125,8 @@ struct processor {
     bool has_settings;
     char **targets; /* names of the topics it writes, in the order of task.targets */
     size_t target_count;
-    struct lane *lanes; /* at least one */
-    size_t lane_count;
+    struct worker *workers; /* at least one */
+    size_t worker_count;
     struct task *trial; /* used for the first call of `create` only, while TRYING */
     struct work_job trial_job;
     struct watch trial_watch;
@@ -135,7 +135,7 @@ struct processor {
     struct runner **runners;
     size_t runner_count, runners_left; /* runners_left: how many have not stopped yet */
     int32_t task_count;                /* how many runners were started */
-    struct growth *growth;             /* its state must move to more tasks (growth.h); or NULL */
+    struct rescale *rescale;           /* see rescale.h; or NULL */
     struct change *change;             /* the change that it is part of, or NULL */
     bool leaving;                      /* it is freed when the change is committed */
 };
@@ -179,18 +179,17 @@ void change_space_available(struct change *change);
 /* Free a change after a simulated crash. All its processors must have been freed. */
 void change_free(struct change *change);
 
-/* ---- lanes.c: the threads and processes that run the tasks of one processor ------------------ */
+/* ---- processor_workers.c: the threads and processes that run its tasks ----------------------- */
 
-/* Start the thread of a lane. Returns 0 or -errno. */
-int processor_start_lane(struct processor *processor, struct lane *lane) MUST_CHECK;
-/* Start or end lanes, so that the processor has as many as the setting `workers` says, but not more
- * than tasks. No job may be running. If a lane can't start, logs a warning; the others do its work.
- * */
-void processor_set_lanes(struct processor *processor, size_t tasks);
-void processor_free_lanes(struct processor *processor);
-/* Return the lane that runs the jobs of a task. */
-struct lane *processor_lane(const struct processor *processor, const struct task *task);
-/* On the thread of the task's lane: run a job. */
+/* Start the thread of a worker. Returns 0 or -errno. */
+int processor_start_worker(struct processor *processor, struct worker *worker) MUST_CHECK;
+/* Start or end workers until there are as many as the setting `workers` says, but not more than
+ * tasks. No job may be running. If one can't start, logs a warning; the others do its work. */
+void processor_set_workers(struct processor *processor, size_t tasks);
+void processor_free_workers(struct processor *processor);
+/* Return the worker that runs the jobs of a task. */
+struct worker *processor_worker(const struct processor *processor, const struct task *task);
+/* On the thread of the task's worker: run a job. */
 void processor_run_task(struct processor *processor, struct task *task, enum task_job job);
 /* Return the memory for record batches that the task will read, or NULL if any memory will do. */
 struct buffer_pool *processor_buffers(const struct processor *processor, const struct task *task);
@@ -290,16 +289,16 @@ struct runner {
     struct task_skip *skips;     /* the task's skips; the runner owns their reasons */
     size_t skip_count;
     struct write_batch writes;
-    /* The last statement in the internal topics that the task writes (runner_announce.c), and the
-     * one in `writes`. */
-    struct runner_stated {
+    /* The last watermark message in the internal topics that the task writes (runner_announce.c),
+     * and the one in `writes`. */
+    struct runner_announced {
         bool made, idle;
         int64_t time, at_ns;
-    } stated, stating;
-    struct out statement;     /* the control batch in `writes` */
-    struct out saved_writers; /* see runner_writers.c */
-    struct list queries;      /* struct processors_query */
-    struct task_query query;  /* the one that the task runs */
+    } announced, announcing;
+    struct out watermark_message; /* the control batch in `writes` */
+    struct out saved_writers;     /* see runner_writers.c */
+    struct list queries;          /* struct processors_query */
+    struct task_query query;      /* the one that the task runs */
     int64_t timer_at_ns;
     struct timer timer;    /* for retries, commits and idle inputs */
     int64_t not_before_ns; /* earliest start of the next step (retry, commit interval, pause) */
@@ -313,8 +312,8 @@ struct runner {
     bool restore_reading;
     struct buffer *restore_chunk; /* read, but not yet passed to the task; or NULL */
     int64_t restore_next, restore_end;
-    struct list restore_link; /* in a list of the lane */
-    bool restore_hurries;     /* the list is lane.restoring_first */
+    struct list restore_link; /* in a list of the worker */
+    bool restore_hurries;     /* the list is worker.restoring_first */
 
     uint64_t write_batches;
     int64_t last_commit_ms;

@@ -4,7 +4,7 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "processors/engine/rescale/growth.h"
+#include "processors/engine/rescale/rescale.h"
 #include "processors/engine/runner/runner.h"
 #include "protocol/base/mem.h"
 
@@ -59,7 +59,7 @@ static void list_position(struct listing *listing, const struct storage *storage
 }
 
 /* Return whether the worker process has died and the task has not committed anything since. The
- * runner may be running again, but can die at the same place. */
+ * runner may be running again, but can die at the same record. */
 static bool has_died(const struct runner *runner)
 {
     return runner->state == RUNNER_RESTARTING || runner->restarts.deaths > 0;
@@ -79,7 +79,7 @@ static void list_failure(struct listing *listing, const struct runner *runner)
 /* Return the position up to which all records are processed and committed. */
 static int64_t committed_position(const struct runner *runner, const struct runner_input *input)
 {
-    /* Of an internal topic, the task has no position after the statements at the end. */
+    /* Of an internal topic, the task does not pass the watermark messages at the end. */
     bool done =
         input->writers && !runner->sealed && !runner->in_flight && runner_is_consumed(input);
     return done ? input->next_offset : input->committed;
@@ -113,10 +113,10 @@ static void list_runner(struct listing *listing, const struct runner *runner)
 static void list_waiting(struct listing *listing, const struct processor *processor)
 {
     for (size_t i = 0; i < processor->settings.input_count; i++) {
-        const struct topic *topic = growth_topic(processor, i);
+        const struct topic *topic = rescale_topic(processor, i);
         for (int32_t p = 0; topic && p < topic->log_count; p++) {
             const struct log *log = topic->logs[p];
-            if (!growth_find(processor->growth, log))
+            if (!rescale_find(processor->rescale, log))
                 list_position(listing, processor->owner->storage, &topic->id, topic->name, p,
                     log->start_offset, INT64_MAX);
         }
@@ -149,7 +149,7 @@ static const char *processor_state_name(const struct processor *processor, const
     }
     if (restarting)
         return "RESTARTING";
-    if (growth_waits(processor)) {
+    if (rescale_waits(processor)) {
         *ret_error = "an input has got more partitions; the processor continues when all of its "
                      "inputs have equally many";
         return "WAITING";
@@ -222,7 +222,7 @@ static void list_processor(struct listing *listing, const struct processor *proc
         list_runner(listing, processor->runners[i]);
         list_metrics(listing, processor->runners[i]);
     }
-    if (processor->runner_count && processor->growth && processor->growth->required)
+    if (processor->runner_count && processor->rescale && processor->rescale->required)
         list_waiting(listing, processor);
     if (processor->runner_count == 0)
         list_checkpoints(listing, processor);

@@ -7,7 +7,7 @@
  *  - READY: the processor has no runners and waits until its change is committed (change.c).
  *  - RUNNING: the runners restore the state and process records. Each runner can fail on its own.
  *  - STOPPING: every runner commits what it has done.
- *  - MOVING, between STOPPING and READY: its state moves to more tasks (growth.h).
+ *  - MOVING, between STOPPING and READY: its state moves to more tasks (rescale.h).
  *
  * If a registered processor can't be loaded after a restart, it is listed as FAILED and stays
  * registered until it is unloaded.
@@ -18,7 +18,7 @@
 #include <string.h>
 
 #include "processors/engine/processor.h"
-#include "processors/engine/rescale/growth.h"
+#include "processors/engine/rescale/rescale.h"
 #include "processors/engine/runner/globals.h"
 #include "processors/engine/runner/runner.h"
 #include "protocol/base/mem.h"
@@ -38,8 +38,8 @@ struct processor *processor_create(struct processors *owner, const char *name, c
         processor->config[i].key = mem_strdup(config[i].key);
         processor->config[i].value = mem_strdup(config[i].value);
     }
-    processor->lanes = mem_zalloc(1, sizeof(*processor->lanes));
-    processor->lane_count = 1;
+    processor->workers = mem_zalloc(1, sizeof(*processor->workers));
+    processor->worker_count = 1;
     list_init(&processor->link);
     return processor;
 }
@@ -76,13 +76,13 @@ void processor_free_targets(struct processor *processor)
 void processor_free(struct processor *processor)
 {
     runs_changed(processor->owner);
-    growth_free(processor);
+    rescale_free(processor);
     processor_free_runners(processor);
     processor_free_targets(processor);
     task_destroy(processor->trial); /* not NULL only after a simulated crash */
     if (processor->has_settings)
         settings_done(&processor->settings);
-    processor_free_lanes(processor);
+    processor_free_workers(processor);
     plugin_close(&processor->plugin);
     for (size_t i = 0; i < processor->config_count; i++)
         free_setting(&processor->config[i]);
@@ -147,16 +147,16 @@ void processor_start(struct processor *processor)
         return;
     }
     processor->state = PROCESSOR_RUNNING;
-    growth_open(processor);
+    rescale_open(processor);
     int32_t count = processor->task_count = processor_task_count(processor);
-    processor_set_lanes(processor, (size_t)count);
+    processor_set_workers(processor, (size_t)count);
     processor->runners = mem_zalloc((size_t)count, sizeof(struct runner *));
     for (int32_t i = 0; i < count; i++)
         processor->runners[processor->runner_count++] = runner_create(processor, i);
     globals_start(processor);
     for (int32_t i = 0; i < count; i++)
         runner_start(processor->runners[i]);
-    growth_start(processor);
+    rescale_start(processor);
     platform_log(processor->owner->platform, LOG_INFO, "processor '%s' (%s) runs with %d task%s",
         processor->name, processor->file, count, count == 1 ? "" : "s");
 }

@@ -80,7 +80,7 @@ int32_t processor_stored_tasks(const struct processor *processor);
  * stays at n. Then task i reads the partitions i, i + n, i + 2n, ... Clients choose the partition
  * of a key as a hash modulo the number of partitions, and (hash mod k·n) mod n = hash mod n. So
  * each key stays with its task, also if some producers don't know the new partitions yet. While
- * growth.h prepares the move of the state to other tasks, the number stays as well.
+ * rescale.h prepares the move of the state to other tasks, the number stays as well.
  */
 int32_t processor_task_count(const struct processor *processor);
 /* Return whether task `index` of `tasks` reads this partition of an input. */

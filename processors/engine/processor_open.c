@@ -87,9 +87,9 @@ static int processor_open_isolated(struct processor *processor, const char *path
         .secrets = owner->secrets,
     };
     r = worker_process_create(
-        &config, &processor->lanes[0].process, processor->reason, sizeof(processor->reason));
+        &config, &processor->workers[0].process, processor->reason, sizeof(processor->reason));
     if (r == 0) {
-        processor->module = worker_process_module(processor->lanes[0].process);
+        processor->module = worker_process_module(processor->workers[0].process);
         processor->plugin.path = mem_strdup(copy.path);
     }
     plugin_end_copy(&copy, r == 0);
@@ -296,8 +296,8 @@ static int processor_read_settings(struct processor *processor, const struct pro
     if (r)
         return r;
     internal_topics_set(&processor->settings, processor->module, processor->instance);
-    if (processor->lanes[0].process)
-        worker_process_choose(processor->lanes[0].process, processor->declared_name,
+    if (processor->workers[0].process)
+        worker_process_choose(processor->workers[0].process, processor->declared_name,
             processor->instance, processor->config, processor->config_count);
     return 0;
 }
@@ -348,14 +348,14 @@ static void processor_try(struct processor *processor)
     processor->trial_job =
         (struct work_job){ .run = processor_trial_run, .done = processor_trial_done };
     watch_begin(owner, &processor->trial_watch);
-    work_submit(processor->lanes[0].worker, &processor->trial_job);
+    work_submit(processor->workers[0].thread, &processor->trial_job);
 }
 
 /* ---- opening --------------------------------------------------------------------------------- */
 
-static int processor_start_worker(struct processor *processor)
+static int start_first_worker(struct processor *processor)
 {
-    int r = processor_start_lane(processor, &processor->lanes[0]);
+    int r = processor_start_worker(processor, &processor->workers[0]);
     if (r)
         (void)processor_refuse(processor, "can't start a thread for it: %s", c_strerror(-r));
     return r;
@@ -375,7 +375,7 @@ static int processor_use_file(struct processor *processor)
     r = processor_check_topics(processor);
     if (r == 0)
         r = processor_check_checkpoints(processor);
-    return r ? r : processor_start_worker(processor);
+    return r ? r : start_first_worker(processor);
 }
 
 static void processor_opened(struct work_job *job)
@@ -394,7 +394,7 @@ static void processor_opened(struct work_job *job)
         processor_open_next(owner);
         return;
     }
-    const struct worker_process *process = processor->lanes[0].process;
+    const struct worker_process *process = processor->workers[0].process;
     const char *warning = process ? worker_process_warning(process) : NULL;
     if (warning)
         platform_log(

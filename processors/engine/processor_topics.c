@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "processors/engine/processor.h"
-#include "processors/engine/rescale/growth.h"
+#include "processors/engine/rescale/rescale.h"
 #include "processors/plugin/targets.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
@@ -47,7 +47,7 @@ static int32_t most_partitions(struct partition_search *search, const struct pro
     }
     for (size_t i = 0; i < processor->settings.input_count; i++) {
         if (processor->settings.processor->inputs[i]->role == MR_IN_GLOBAL)
-            continue; /* each lane reads all of its partitions */
+            continue; /* each worker reads all of its partitions */
         int32_t partitions = input_partitions(search, processor, processor->settings.inputs[i]);
         most = partitions > most ? partitions : most;
     }
@@ -130,8 +130,8 @@ int32_t processor_task_count(const struct processor *processor)
 {
     if (processor->settings.processor->flags & MR_P_ONE_TASK)
         return 1;
-    if (processor->growth)
-        return processor->growth->tasks;
+    if (processor->rescale)
+        return processor->rescale->tasks;
     int32_t most = processor_partitions(processor), stored = processor_stored_tasks(processor);
     return stored && stored < most && are_multiples(processor, stored) ? stored : most;
 }
@@ -141,8 +141,8 @@ bool processor_task_reads(
 {
     if (processor->settings.processor->flags & MR_P_ONE_TASK)
         return true;
-    if (processor->growth && processor->growth->required)
-        return log->partition % tasks == index && growth_find(processor->growth, log);
+    if (processor->rescale && processor->rescale->required)
+        return log->partition % tasks == index && rescale_find(processor->rescale, log);
     if (log->partition == index)
         return true;
     return log->topic->log_count % tasks == 0 && log->partition % tasks == index;
@@ -162,7 +162,7 @@ int processor_check_partitions(struct processor *processor)
         if (!first) {
             first = topic;
             first_partitions = partitions;
-        } else if (!processor->growth && partitions != first_partitions &&
+        } else if (!processor->rescale && partitions != first_partitions &&
                    (partitions % tasks || first_partitions % tasks)) {
             return processor_refuse(processor,
                 "topics '%s' and '%s' must have the same number of partitions, but have %d and %d",

@@ -13,7 +13,7 @@
 #include <string.h>
 
 #include "processors/engine/processor.h"
-#include "processors/engine/rescale/growth.h"
+#include "processors/engine/rescale/rescale.h"
 #include "processors/engine/rewind.h"
 #include "processors/engine/runner/conversions.h"
 #include "processors/isolation/secret_paths.h"
@@ -98,7 +98,7 @@ struct processors *processors_create(const struct processors_config *config,
     list_init(&processors->processors);
     runs_init(&processors->runs);
     list_init(&processors->rewinds);
-    list_init(&processors->growth_commits);
+    list_init(&processors->rescale_commits);
     list_init(&processors->changes);
     list_init(&processors->refused_loads);
     list_init(&processors->refused_unloads);
@@ -154,7 +154,7 @@ void processors_destroy(struct processors *processors)
         change_free(list_entry(node, struct change, link));
     runs_done(processors);
     rewinds_done(processors);
-    growth_commits_done(processors);
+    rescale_commits_done(processors);
     if (!processors->config.dir)
         plugin_remove_copies(processors->plugin_dir);
     mem_free(processors->plugin_dir);
@@ -364,13 +364,13 @@ void processors_topics_changed(struct processors *processors)
         struct processor *processor = list_entry(node, struct processor, link);
         size_t inputs = 0, now = 0;
         if (processor->state != PROCESSOR_RUNNING || processors->stopping || processor->bounded) {
-            (void)growth_note(processor);
+            (void)rescale_note(processor);
             continue;
         }
         for (size_t i = 0; i < processor->runner_count; i++)
             inputs += processor->runners[i]->input_count;
-        if (processor->lanes[0].globals)
-            inputs += processor->lanes[0].globals->input_count;
+        if (processor->workers[0].globals)
+            inputs += processor->workers[0].globals->input_count;
         for (size_t i = 0; i < processor->settings.input_count; i++) {
             const struct topic *topic =
                 storage_topic(processors->storage, bytes_text(processor->settings.inputs[i]));
@@ -378,7 +378,7 @@ void processors_topics_changed(struct processors *processors)
         }
         if (now <= inputs)
             continue;
-        if (!growth_note(processor))
+        if (!rescale_note(processor))
             continue;
         struct change *change = change_create(processors);
         change_add(change, processor, false);

@@ -2,7 +2,7 @@
  * Rewinds processors: they start again without state, at other positions.
  *
  * A rewind loads the processors once more, from the same private copy of their file, and lets them
- * take the place of the old ones (change.c). One write batch replaces the checkpoints, deletes the
+ * replace the old ones (change.c). One write batch replaces the checkpoints, deletes the
  * contents of the changelogs and stores the settings. So after a crash, either the old processors
  * continue or the new ones start. To rewind to a time, the offsets of all inputs are looked up
  * before.
@@ -116,7 +116,7 @@ static bool check(struct processors_rewind *rewind)
     return !load->error[0];
 }
 
-/* Add a processor to the change that takes the place of `old`. */
+/* Add a processor to the change that replaces `old`. */
 static void add_successor(struct change *change, const struct processor *old)
 {
     const struct processors_load *load = change->load;

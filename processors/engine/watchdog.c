@@ -63,7 +63,7 @@ static void watch_limit(const struct processor *processor, struct worker_process
 static void watch_check(
     const struct processor *processor, const struct task *task, struct watch *watch)
 {
-    struct worker_process *process = processor_lane(processor, task)->process;
+    struct worker_process *process = processor_worker(processor, task)->process;
     int callback;
     uint64_t progress = processor_progress(processor, task, &callback);
     int64_t now_ns = watchdog_now_ns(processor->owner);

@@ -27,12 +27,12 @@ struct threads {
     void *context;
     pthread_mutex_t lock;
     struct list finished; /* protected by `lock`, like `all` */
-    struct list all;      /* struct worker */
+    struct list all;      /* struct worker_thread */
     uint32_t running;     /* workers that have not been stopped */
     uint32_t jobs;        /* submitted jobs whose `done` was not called; for the loop's thread */
 };
 
-struct worker {
+struct worker_thread {
     struct list link; /* in threads.all */
     struct work work;
     struct threads *threads;
@@ -44,7 +44,7 @@ struct worker {
 };
 
 /* Wait for the next job. Returns NULL when the worker ends. */
-static struct work_job *worker_next_job(struct worker *worker)
+static struct work_job *worker_next_job(struct worker_thread *worker)
 {
     (void)pthread_mutex_lock(&worker->lock);
     while (list_empty(&worker->queue) && !worker->ending)
@@ -56,7 +56,7 @@ static struct work_job *worker_next_job(struct worker *worker)
 
 static void *worker_main(void *context)
 {
-    struct worker *worker = context;
+    struct worker_thread *worker = context;
     struct threads *threads = worker->threads;
     for (struct work_job *job; (job = worker_next_job(worker));) {
         scope_check();
@@ -74,7 +74,7 @@ static void *worker_main(void *context)
 
 static void worker_submit(struct work *work, struct work_job *job)
 {
-    struct worker *worker = container_of(work, struct worker, work);
+    struct worker_thread *worker = container_of(work, struct worker_thread, work);
     worker->threads->jobs++;
     (void)pthread_mutex_lock(&worker->lock);
     list_append(&worker->queue, &job->link);
@@ -82,7 +82,7 @@ static void worker_submit(struct work *work, struct work_job *job)
     (void)pthread_mutex_unlock(&worker->lock);
 }
 
-static void worker_free(struct worker *worker)
+static void worker_free(struct worker_thread *worker)
 {
     (void)pthread_cond_destroy(&worker->wakeup);
     (void)pthread_mutex_destroy(&worker->lock);
@@ -93,7 +93,7 @@ static int workers_threads_start(
     struct workers *workers, const char *name, struct work **ret_worker)
 {
     struct threads *threads = container_of(workers, struct threads, workers);
-    struct worker *worker = mem_zalloc(1, sizeof(*worker));
+    struct worker_thread *worker = mem_zalloc(1, sizeof(*worker));
     worker->work.submit = worker_submit;
     worker->threads = threads;
     (void)pthread_mutex_init(&worker->lock, NULL);
@@ -118,7 +118,7 @@ static int workers_threads_start(
 static void workers_threads_stop(struct workers *workers, struct work *work)
 {
     struct threads *threads = container_of(workers, struct threads, workers);
-    struct worker *worker = container_of(work, struct worker, work);
+    struct worker_thread *worker = container_of(work, struct worker_thread, work);
     (void)pthread_mutex_lock(&worker->lock);
     bool empty = list_empty(&worker->queue);
     worker->ending = true;
@@ -166,7 +166,7 @@ bool workers_threads_include(struct workers *workers, pthread_t thread)
     bool found = false;
     (void)pthread_mutex_lock(&threads->lock);
     list_foreach (node, &threads->all)
-        found |= pthread_equal(list_entry(node, struct worker, link)->thread, thread) != 0;
+        found |= pthread_equal(list_entry(node, struct worker_thread, link)->thread, thread) != 0;
     (void)pthread_mutex_unlock(&threads->lock);
     return found;
 }
@@ -191,14 +191,14 @@ bool workers_threads_abandon(struct workers *workers, const struct timespec *unt
     struct threads *threads = container_of(workers, struct threads, workers);
     bool ended = true;
     list_foreach (node, &threads->all) {
-        struct worker *worker = list_entry(node, struct worker, link);
+        struct worker_thread *worker = list_entry(node, struct worker_thread, link);
         (void)pthread_mutex_lock(&worker->lock);
         worker->ending = true;
         (void)pthread_cond_signal(&worker->wakeup);
         (void)pthread_mutex_unlock(&worker->lock);
     }
     list_foreach (node, &threads->all)
-        ended &= pthread_clockjoin_np(list_entry(node, struct worker, link)->thread, NULL,
+        ended &= pthread_clockjoin_np(list_entry(node, struct worker_thread, link)->thread, NULL,
                      CLOCK_MONOTONIC, until) == 0;
     return ended;
 }

@@ -23,7 +23,7 @@ enum step {
 };
 
 struct repartition {
-    struct growth *growth;
+    struct rescale *rescale;
     struct processor *processor;
     int32_t from, to; /* number of tasks, before and after the move */
     enum step step;
@@ -79,18 +79,18 @@ static struct topic *changelog(const struct repartition *move, size_t store)
 /* Add the missing partitions of the changelogs, and store where the old rows end. */
 static void write_marks(struct repartition *move)
 {
-    struct growth *growth = move->growth;
+    struct rescale *rescale = move->rescale;
     write_batch_init(&move->writes, move_committed);
     for (size_t i = 0; i < move->processor->settings.store_count && !move->status; i++) {
         struct topic *topic = changelog(move, i);
         if (topic && topic->log_count < move->to)
             move->status = write_batch_add_partitions(
                 &move->writes, move->processor->owner->storage, topic, move->to);
-        for (int32_t p = 0; topic && !growth->moving && p < move->from; p++)
-            growth_mark(growth, topic->logs[p], topic->logs[p]->end_offset);
+        for (int32_t p = 0; topic && !rescale->moving && p < move->from; p++)
+            rescale_mark(rescale, topic->logs[p], topic->logs[p]->end_offset);
     }
-    growth->moving = true;
-    growth_write(growth, &move->writes);
+    rescale->moving = true;
+    rescale_write(rescale, &move->writes);
     if (move->status)
         write_batch_done(&move->writes);
     else
@@ -179,7 +179,7 @@ static struct task_checkpoint_input find_input(
 {
     struct task_checkpoint_input input =
         positions_start(move->processor, &all[log->partition % move->from], log);
-    const struct growth_mark *mark = growth_find(move->growth, log);
+    const struct rescale_mark *mark = rescale_find(move->rescale, log);
     if (mark && input.position < mark->offset)
         input.position = mark->offset; /* only deleted records and transaction markers are left */
     if (!mark && move->processor->bounded)
@@ -194,7 +194,7 @@ static void add_inputs(const struct repartition *move, const struct task_checkpo
     to->inputs = mem_zalloc(processor->settings.input_count, sizeof(*to->inputs));
     to->input_count = 0;
     for (size_t i = 0; i < processor->settings.input_count; i++) {
-        const struct topic *topic = growth_topic(processor, i);
+        const struct topic *topic = rescale_topic(processor, i);
         if (topic && task < topic->log_count)
             to->inputs[to->input_count++] = find_input(move, all, topic->logs[task]);
     }
@@ -251,7 +251,7 @@ static void write_checkpoints(struct repartition *move)
         write_checkpoint(move, all, i, watermark);
     free_checkpoints(move, all);
     delete_old_rows(move);
-    growth_delete(move->growth, &move->writes);
+    rescale_delete(move->rescale, &move->writes);
     if (move->status)
         write_batch_done(&move->writes);
     else
@@ -269,8 +269,8 @@ static void list_rows(struct repartition *move)
         for (int32_t p = 0; topic && p < move->from && p < topic->log_count; p++) {
             struct log *log = topic->logs[p];
             const struct task_checkpoint_store *saved = find_store(move, &all[p], i);
-            const struct growth_mark *mark =
-                move->growth->moving ? growth_find(move->growth, log) : NULL;
+            const struct rescale_mark *mark =
+                move->rescale->moving ? rescale_find(move->rescale, log) : NULL;
             if (saved && uuid_equal(saved->changelog, topic->id))
                 rows_add_part(&move->rows, &(struct rows_part){ .topic = topic->id,
                                                .partition = p,
@@ -289,19 +289,20 @@ static void list_records(struct repartition *move)
 {
     const struct processor *processor = move->processor;
     for (size_t i = 0; i < processor->settings.input_count; i++) {
-        const struct topic *topic = growth_topic(processor, i);
-        int32_t first = move->growth->required ? 0 : move->from;
+        const struct topic *topic = rescale_topic(processor, i);
+        int32_t first = move->rescale->required ? 0 : move->from;
         for (int32_t p = first; topic && p < topic->log_count; p++) {
-            const struct growth_mark *mark = growth_find(move->growth, topic->logs[p]);
+            const struct rescale_mark *mark = rescale_find(move->rescale, topic->logs[p]);
             int64_t end = mark ? mark->offset : topic->logs[p]->last_stable_offset;
             int64_t from = end - ROWS_SAMPLE_RECORDS;
-            rows_add_part(&move->rows,
-                &(struct rows_part){ .topic = topic->id,
-                    .partition = p,
-                    .partitions = mark ? growth_marked(move->growth, &topic->id) : topic->log_count,
-                    .store = ROWS_INPUT,
-                    .from = from > 0 ? from : 0,
-                    .to = end });
+            rows_add_part(
+                &move->rows, &(struct rows_part){ .topic = topic->id,
+                                 .partition = p,
+                                 .partitions = mark ? rescale_marked(move->rescale, &topic->id)
+                                                    : topic->log_count,
+                                 .store = ROWS_INPUT,
+                                 .from = from > 0 ? from : 0,
+                                 .to = end });
         }
     }
 }
@@ -333,9 +334,9 @@ static void move_end(struct repartition *move)
             change, status, "can't move its state to %d tasks: %s", move->to, c_strerror(-status));
     processor->state = PROCESSOR_READY;
     if (moved) {
-        growth_free(processor);
+        rescale_free(processor);
     } else {
-        processor->growth->repartition = NULL;
+        processor->rescale->repartition = NULL;
         repartition_free(move);
     }
     change_advance(change); /* does nothing during repartition_begin */
@@ -344,13 +345,13 @@ static void move_end(struct repartition *move)
 /* Choose the hash. Returns false if the state must stay where it is. */
 static bool choose_partitioner(struct repartition *move)
 {
-    struct growth *growth = move->growth;
+    struct rescale *rescale = move->rescale;
     const struct processor *processor = move->processor;
-    bool found = rows_choose_partitioner(&move->rows, growth->required);
-    growth->hash = found ? (uint8_t)move->rows.partitioner : GROWTH_NO_HASH;
+    bool found = rows_choose_partitioner(&move->rows, rescale->required);
+    rescale->hash = found ? (uint8_t)move->rows.partitioner : RESCALE_NO_HASH;
     if (found)
         return true;
-    if (growth->required) {
+    if (rescale->required) {
         platform_log(processor->owner->platform, LOG_WARNING,
             "processor '%s': the partitions of its inputs do not follow from the record keys, so "
             "its state stays where it is. Counts and other state begin again for keys that move to "
@@ -358,10 +359,10 @@ static bool choose_partitioner(struct repartition *move)
             processor->name);
         return true;
     }
-    growth->refused = true;
-    growth->ready = false;
-    growth->mark_count = 0;
-    growth->align_to = TASK_NO_TIME;
+    rescale->refused = true;
+    rescale->ready = false;
+    rescale->mark_count = 0;
+    rescale->align_to = TASK_NO_TIME;
     return false;
 }
 
@@ -421,14 +422,14 @@ static void rows_ready(struct rows *rows)
     move_advance(container_of(rows, struct repartition, rows));
 }
 
-void repartition_begin(struct growth *growth)
+void repartition_begin(struct rescale *rescale)
 {
-    struct processor *processor = growth->processor;
+    struct processor *processor = rescale->processor;
     struct repartition *move = mem_zalloc(1, sizeof(*move));
-    growth->repartition = move;
-    move->growth = growth;
+    rescale->repartition = move;
+    move->rescale = rescale;
     move->processor = processor;
-    move->from = growth->tasks;
+    move->from = rescale->tasks;
     move->to = processor_partitions(processor);
     move->retry.fire = retry_fired;
     move->starts =
@@ -436,10 +437,10 @@ void repartition_begin(struct growth *growth)
     rows_init(&move->rows, processor, move->from, move->to, rows_ready);
     processor->state = PROCESSOR_MOVING;
     list_rows(move);
-    if (growth->moving) { /* repeat the move */
+    if (rescale->moving) { /* repeat the move */
         move->step = STEP_MARK;
-        move->rows.moves = growth->hash < GROWTH_NO_HASH;
-        move->rows.partitioner = (enum partitioner)growth->hash;
+        move->rows.moves = rescale->hash < RESCALE_NO_HASH;
+        move->rows.partitioner = (enum partitioner)rescale->hash;
     } else {
         list_records(move);
     }

@@ -1,5 +1,5 @@
 /*
- * repartition.h - moves the rows of a stopped processor to more tasks. growth.h decides when.
+ * repartition.h - moves the rows of a stopped processor to more tasks. rescale.h decides when.
  *
  *  1. Read a part of the rows, and of the records in the new partitions, to find out which hash the
  *     producers use (state/home.h).
@@ -14,13 +14,13 @@
 #ifndef PROCESSORS_ENGINE_RESCALE_REPARTITION_H
 #define PROCESSORS_ENGINE_RESCALE_REPARTITION_H
 
-#include "processors/engine/rescale/growth.h"
+#include "processors/engine/rescale/rescale.h"
 
 struct repartition;
 
 /* Begin to move the state of a processor that is READY. It is MOVING until the move ends; then its
  * change continues. If the move fails, the change fails. */
-void repartition_begin(struct growth *growth);
+void repartition_begin(struct rescale *rescale);
 /* End the move as soon as no write batch is in flight. */
 void repartition_cancel(struct repartition *move);
 /* Free a move, which has ended, except after a simulated crash. Accepts NULL. */

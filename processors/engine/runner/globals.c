@@ -1,9 +1,9 @@
 /*
  * Reads the global tables (MR_IN_GLOBAL) of a processor. See globals.h.
  *
- * The tasks of a lane share a thread, so they can share tables without locks. The task that reads
+ * The tasks of a worker share a thread, so they can share tables without locks. The task that reads
  * these tables has no state of its own: it begins at the start of the topics whenever its worker
- * process starts. The other tasks of the lane wait until it has read all that the topics had then.
+ * process starts. The other tasks of the worker wait until it has read all that the topics had then.
  *
  * A worker process can die without a job of the reading task. So each task that starts asks this
  * task for a step first: the step fails if the process has died.
@@ -24,20 +24,20 @@ bool globals_exist(const struct processor *processor)
 
 void globals_start(struct processor *processor)
 {
-    for (size_t i = 0; i < processor->lane_count && globals_exist(processor); i++) {
-        processor->lanes[i].globals = runner_create(processor, TASK_GLOBAL);
-        runner_start(processor->lanes[i].globals);
+    for (size_t i = 0; i < processor->worker_count && globals_exist(processor); i++) {
+        processor->workers[i].globals = runner_create(processor, TASK_GLOBAL);
+        runner_start(processor->workers[i].globals);
     }
 }
 
-static struct lane *lane_of(const struct runner *runner)
+static struct worker *worker_of(const struct runner *runner)
 {
-    return processor_lane(runner->processor, runner->task);
+    return processor_worker(runner->processor, runner->task);
 }
 
 bool globals_delay(struct runner *runner)
 {
-    struct runner *globals = lane_of(runner)->globals;
+    struct runner *globals = worker_of(runner)->globals;
     if (!globals || globals == runner)
         return false;
     runner->waits_for_globals = true;
@@ -66,7 +66,7 @@ void globals_advanced(struct runner *globals)
         return;
     for (size_t i = 0; i < processor->runner_count; i++) {
         struct runner *runner = processor->runners[i];
-        if (!runner->waits_for_globals || lane_of(runner)->globals != globals)
+        if (!runner->waits_for_globals || worker_of(runner)->globals != globals)
             continue;
         runner->waits_for_globals = false;
         runner->task->global = globals->task;
@@ -79,7 +79,7 @@ void globals_failed(const struct runner *globals)
     struct processor *processor = globals->processor;
     for (size_t i = 0; i < processor->runner_count; i++) {
         struct runner *runner = processor->runners[i];
-        if (lane_of(runner)->globals == globals)
+        if (worker_of(runner)->globals == globals)
             runner_fail(runner, "%s", globals->reason);
     }
 }
@@ -87,18 +87,18 @@ void globals_failed(const struct runner *globals)
 size_t globals_stop(struct processor *processor)
 {
     size_t count = 0;
-    for (size_t i = 0; i < processor->lane_count; i++)
-        count += processor->lanes[i].globals && !processor->lanes[i].globals->stopping;
+    for (size_t i = 0; i < processor->worker_count; i++)
+        count += processor->workers[i].globals && !processor->workers[i].globals->stopping;
     processor->runners_left += count;
-    for (size_t i = 0; count && i < processor->lane_count; i++)
-        runner_stop(processor->lanes[i].globals);
+    for (size_t i = 0; count && i < processor->worker_count; i++)
+        runner_stop(processor->workers[i].globals);
     return count;
 }
 
 void globals_free(struct processor *processor)
 {
-    for (size_t i = 0; i < processor->lane_count; i++) {
-        runner_free(processor->lanes[i].globals);
-        processor->lanes[i].globals = NULL;
+    for (size_t i = 0; i < processor->worker_count; i++) {
+        runner_free(processor->workers[i].globals);
+        processor->workers[i].globals = NULL;
     }
 }

@@ -1,4 +1,4 @@
-/* globals.h - the tables that all tasks of a processor share: one copy in each lane. */
+/* globals.h - the tables that all tasks of a processor share: one copy in each worker. */
 #ifndef PROCESSORS_ENGINE_RUNNER_GLOBALS_H
 #define PROCESSORS_ENGINE_RUNNER_GLOBALS_H
 
@@ -13,7 +13,7 @@ void globals_start(struct processor *processor);
 bool globals_delay(struct runner *runner);
 /* Continue the runners that wait. Called after each step of the runner that reads the tables. */
 void globals_advanced(struct runner *globals);
-/* Let the other runners of the lane fail for the same reason. */
+/* Let the other runners of the worker fail for the same reason. */
 void globals_failed(const struct runner *globals);
 /* Stop the runners that read the tables, after all others have stopped. Returns how many were not
  * stopping yet. */

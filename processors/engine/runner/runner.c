@@ -111,7 +111,7 @@ void runner_submit(struct runner *runner, enum task_job kind)
     runner->job_kind = kind;
     runner->job_running = true;
     watch_begin(runner->owner, &runner->watch);
-    work_submit(processor_lane(runner->processor, runner->task)->worker, &runner->job);
+    work_submit(processor_worker(runner->processor, runner->task)->thread, &runner->job);
 }
 
 static void runner_log_lines(struct runner *runner)
@@ -288,7 +288,7 @@ void runner_continue(struct runner *runner)
         return;
     runner_update_idle(runner, now);
     if (runner->index != TASK_GLOBAL)
-        runner_update_statement(runner, now);
+        runner_update_watermark(runner, now);
     runner_pause(runner, now);
     if (runner->step_needed && now >= runner->not_before_ns) {
         runner_step(runner, now);
@@ -366,7 +366,7 @@ void runner_free(struct runner *runner)
     runner_refuse_queries(runner);
     out_done(&runner->query.rows);
     runner_free_skips(runner);
-    out_done(&runner->statement);
+    out_done(&runner->watermark_message);
     out_done(&runner->saved_writers);
     mem_free(runner);
 }

@@ -53,13 +53,13 @@ int64_t runner_chunk_end(const struct buffer *buffer);
 /* Restore the times of the writers, and save them in `writes`. */
 void runner_restore_writers(struct runner *runner);
 void runner_save_writers(struct runner *runner);
-/* Take the statements of writers from a chunk of the input. Returns true if the task does not need
+/* Take the watermark messages from a chunk of the input. Returns true if the task does not need
  * the chunk, because it has nothing else. */
-bool runner_read_statements(struct runner_input *input, const struct buffer *buffer);
-/* Apply the statements up to which all records are processed. No job may be running. */
-void runner_pass_statements(struct runner_input *input);
+bool runner_read_watermarks(struct runner_input *input, const struct buffer *buffer);
+/* Apply the watermark messages up to which all records are processed. No job may be running. */
+void runner_pass_watermarks(struct runner_input *input);
 /* Return whether all records of an input are processed. The task's position can be before the end,
- * if only statements follow. */
+ * if only watermark messages follow. */
 bool runner_is_consumed(const struct runner_input *input);
 /* Return whether the processor that writes an internal input has finished a bounded run. */
 bool runner_writer_has_finished(const struct runner_input *input);
@@ -71,11 +71,11 @@ void runner_trim_inputs(struct runner *runner);
 
 /* ---- runner_announce.c: writing internal topics ---------------------------------------------- */
 
-/* Add a statement of the task's time to `writes`, if it is due. */
-void runner_add_statement(struct runner *runner);
-/* Commit a statement if it is due and no step will follow soon, or set the timer for it. No job may
+/* Add a watermark message to `writes`, if it is due. */
+void runner_add_watermark(struct runner *runner);
+/* Commit a watermark message if it is due and no step will follow soon, or set the timer for it. No job may
  * be running. */
-void runner_update_statement(struct runner *runner, int64_t now);
+void runner_update_watermark(struct runner *runner, int64_t now);
 
 /* ---- runner_pause.c -------------------------------------------------------------------------- */
 
@@ -102,7 +102,7 @@ void runner_hurry_restore(struct runner *runner);
 void runner_restore_job_done(struct runner *runner);
 /* Cancel the restore. */
 void runner_cancel_restore(struct runner *runner);
-/* Let the next runner of the lane restore its state, if none does. */
+/* Let the next runner of the worker restore its state, if none does. */
 void runner_restore_others(const struct runner *runner);
 
 /* ---- runner_open.c --------------------------------------------------------------------------- */

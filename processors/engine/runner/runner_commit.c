@@ -95,7 +95,7 @@ static bool runner_build_write_batch(struct runner *runner)
     }
     runner_trim_changelogs(runner);
     runner_trim_inputs(runner);
-    runner_add_statement(runner);
+    runner_add_watermark(runner);
     runner_save_writers(runner);
     conversions_committing(runner);
     char *key = runner_key(runner->processor, runner->index);
@@ -111,7 +111,7 @@ static void runner_commit_accepted(struct runner *runner)
     const struct task *task = runner->task;
     runner->sealed = runner->waits_for_space = runner->disk_full_logged = false;
     runner->in_flight = true;
-    runner->stated = runner->stating;
+    runner->announced = runner->announcing;
     runner->submitted_counters = task->counters;
     runner->submitted_watermark = task->watermark;
     for (size_t i = 0; i < runner->input_count; i++)

@@ -2,7 +2,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "processors/engine/rescale/growth.h"
+#include "processors/engine/rescale/rescale.h"
 #include "processors/engine/runner/runner.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
@@ -44,7 +44,7 @@ static void runner_add_chunk(struct runner_input *input, struct buffer *buffer)
         runner_read_failed(input->runner, input->log, input->next_offset, -EBADMSG);
         return;
     }
-    if (runner_read_statements(input, buffer)) {
+    if (runner_read_watermarks(input, buffer)) {
         buffer_unref(buffer);
         input->next_offset = end;
         return;
@@ -155,7 +155,7 @@ static void runner_skip_missing(struct runner_input *input, struct task_input *t
     }
     if (!input->chunk_count && !task_input->reader.chunks_held && input->next_offset > skip_to)
         skip_to = input->next_offset;
-    if (skip_to > position && !input->writers) /* of an internal topic, these were statements */
+    if (skip_to > position && !input->writers) /* otherwise these were watermark messages */
         input->runner->step_needed = true;
     task_input->skip_to = skip_to;
 }
@@ -163,8 +163,8 @@ static void runner_skip_missing(struct runner_input *input, struct task_input *t
 /* Return whether the run is bounded and all records of all inputs are processed. */
 static bool runner_has_ended(const struct runner *runner)
 {
-    const struct growth *growth = runner->processor->growth;
-    bool ended = runner->processor->bounded && !(growth && growth->required);
+    const struct rescale *rescale = runner->processor->rescale;
+    bool ended = runner->processor->bounded && !(rescale && rescale->required);
     for (size_t i = 0; ended && i < runner->input_count; i++) {
         const struct runner_input *input = &runner->inputs[i];
         ended = runner->activity.inputs[i].consumed &&
@@ -201,7 +201,7 @@ void runner_update_idle(struct runner *runner, int64_t now)
         struct runner_input *input = &runner->inputs[i];
         int64_t end = runner_input_end(input);
         bool stored = input->next_offset < end;
-        runner_pass_statements(input);
+        runner_pass_watermarks(input);
         runner_skip_missing(input, &task->inputs[i]);
         if (task->inputs[i].stored && !stored && runner->input_count > 1)
             runner->step_needed = true; /* other inputs may have waited for these records */
@@ -211,7 +211,7 @@ void runner_update_idle(struct runner *runner, int64_t now)
                            : !input->chunk_count && task->inputs[i].reader.position >= end;
     }
     runner_apply_change(runner, activity_wall_timer(task, now, wall_ms));
-    if (growth_align(runner))
+    if (rescale_align(runner))
         return;
     if (runner->processor->bounded) {
         task->finish = runner->index != TASK_GLOBAL && runner_has_ended(runner);

@@ -3,7 +3,7 @@
 
 #include "processors/engine/positions.h"
 #include "processors/engine/processor.h"
-#include "processors/engine/rescale/growth.h"
+#include "processors/engine/rescale/rescale.h"
 #include "processors/engine/runner/conversions.h"
 #include "processors/engine/runner/runner.h"
 #include "protocol/base/mem.h"
@@ -35,7 +35,7 @@ static void runner_add_input(struct runner *runner, const struct task_checkpoint
         begin.stop_at = INT64_MAX;
     if (runner->index == TASK_GLOBAL && runner->processor->bounded) /* it has no checkpoint */
         begin.stop_at = begin.first_end;
-    int64_t end = growth_end(runner->processor, log);
+    int64_t end = rescale_end(runner->processor, log);
     (void)task_add_input(runner->task, input, log->partition, log->topic->id, &begin);
     runner->inputs =
         mem_realloc(runner->inputs, (runner->input_count + 1) * sizeof(*runner->inputs));
@@ -120,7 +120,7 @@ int runner_read_checkpoint(
 void runner_open_task(struct runner *runner)
 {
     runner->state = RUNNER_RESTORING;
-    runner->stated = (struct runner_stated){ .time = TASK_NO_TIME };
+    runner->announced = (struct runner_announced){ .time = TASK_NO_TIME };
     runner->saved_writers.len = 0;
     runner->task = task_create(&runner->processor->settings, runner->index);
     runner->task->skips = runner->skips;

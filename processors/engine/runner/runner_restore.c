@@ -1,7 +1,7 @@
 /*
  * Restores the state of a runner from its changelogs. See runner.c.
  *
- * A large state takes long to restore, and the runners of a lane share one worker. So the runners
+ * A large state takes long to restore, and several runners share one worker. So the runners
  * restore their states one after the other, and each starts to process records as soon as its own
  * state is complete. Runners whose inputs have records come first. Each runner reads one chunk
  * ahead, so the worker does not wait for the disk.
@@ -11,9 +11,9 @@
 #include "processors/engine/runner/globals.h"
 #include "processors/engine/runner/runner.h"
 
-static struct lane *lane_of(const struct runner *runner)
+static struct worker *worker_of(const struct runner *runner)
 {
-    return processor_lane(runner->processor, runner->task);
+    return processor_worker(runner->processor, runner->task);
 }
 
 /* ---- reading --------------------------------------------------------------------------------- */
@@ -72,7 +72,7 @@ static void read_chunk(struct runner *runner)
 /* ---- turns ----------------------------------------------------------------------------------- */
 
 /* Let the worker restore the waiting chunk of the first runner that has one. */
-static bool submit_first(struct lane *lane, const struct list *runners)
+static bool submit_first(struct worker *worker, const struct list *runners)
 {
     list_foreach (node, runners) {
         struct runner *runner = list_entry(node, struct runner, restore_link);
@@ -85,7 +85,7 @@ static bool submit_first(struct lane *lane, const struct list *runners)
             log_aborted_batches(runner->restore_log, buffer_bytes(chunk), &aborted.offsets);
         input_reader_add_chunk(&runner->task->stores[runner->restoring].changelog_reader, chunk,
             runner->restore_next, aborted);
-        lane->restorer = runner;
+        worker->restorer = runner;
         runner_submit(runner, TASK_RESTORE);
         read_chunk(runner);
         return true;
@@ -95,14 +95,14 @@ static bool submit_first(struct lane *lane, const struct list *runners)
 
 void runner_restore_others(const struct runner *runner)
 {
-    struct lane *lane = lane_of(runner);
-    if (!lane->restorer && !submit_first(lane, &lane->restoring_first))
-        (void)submit_first(lane, &lane->restoring);
+    struct worker *worker = worker_of(runner);
+    if (!worker->restorer && !submit_first(worker, &worker->restoring_first))
+        (void)submit_first(worker, &worker->restoring);
 }
 
 void runner_restore_job_done(struct runner *runner)
 {
-    lane_of(runner)->restorer = NULL;
+    worker_of(runner)->restorer = NULL;
 }
 
 void runner_hurry_restore(struct runner *runner)
@@ -111,7 +111,7 @@ void runner_hurry_restore(struct runner *runner)
         return;
     runner->restore_hurries = true;
     list_remove(&runner->restore_link);
-    list_append(&lane_of(runner)->restoring_first, &runner->restore_link);
+    list_append(&worker_of(runner)->restoring_first, &runner->restore_link);
 }
 
 void runner_cancel_restore(struct runner *runner)
@@ -176,7 +176,7 @@ void runner_continue_restore(struct runner *runner)
 
 void runner_start_restore(struct runner *runner)
 {
-    struct lane *lane = lane_of(runner);
+    struct worker *worker = worker_of(runner);
     runner->restore_hurries = false;
     for (size_t i = 0; i < runner->input_count; i++) {
         const struct runner_input *input = &runner->inputs[i];
@@ -187,8 +187,8 @@ void runner_start_restore(struct runner *runner)
         run(runner);
         return;
     }
-    list_append(
-        runner->restore_hurries ? &lane->restoring_first : &lane->restoring, &runner->restore_link);
+    list_append(runner->restore_hurries ? &worker->restoring_first : &worker->restoring,
+        &runner->restore_link);
     runner_continue_restore(runner);
 }
 

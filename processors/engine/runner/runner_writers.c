@@ -43,7 +43,7 @@ void runner_restore_writers(struct runner *runner)
     bool exists = store_get(runner->owner->storage, STORE_TASK, bytes_text(key), &from, NULL);
     mem_free(key);
     if (!exists || from.len < 1 || from.data[0] != WRITERS_VERSION)
-        return; /* windows stay open until all writers have made a new statement */
+        return; /* windows stay open until all writers have sent a new watermark */
     from = bytes_of(from.data + 1, from.len - 1);
     while (from.len > INPUT_HEAD_SIZE) {
         struct writers writers = { 0 };
@@ -103,7 +103,7 @@ static const struct processor *find_writer(const struct runner_input *input)
     return NULL;
 }
 
-bool runner_read_statements(struct runner_input *input, const struct buffer *buffer)
+bool runner_read_watermarks(struct runner_input *input, const struct buffer *buffer)
 {
     return input->writers && !writers_read(input->writers, buffer_bytes(buffer));
 }
@@ -122,7 +122,7 @@ bool runner_is_consumed(const struct runner_input *input)
 }
 
 /* Let the reader wait for idle writers whose task does not run: it may have failed at records that
- * came after it was idle. A task that starts makes a new statement. */
+ * came after it was idle. A task that starts sends a new watermark message. */
 static void wake_stopped_writers(const struct runner_input *input)
 {
     struct writers *writers = input->writers;
@@ -138,7 +138,7 @@ static void wake_stopped_writers(const struct runner_input *input)
     }
 }
 
-void runner_pass_statements(struct runner_input *input)
+void runner_pass_watermarks(struct runner_input *input)
 {
     const struct task_input *task_input =
         &input->runner->task->inputs[input - input->runner->inputs];

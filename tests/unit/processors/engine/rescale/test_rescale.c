@@ -216,13 +216,13 @@ static void grow_by_a_multiple(enum partitioner partitioner)
     end(world);
 }
 
-TEST(growth, a_multiple_of_the_partitions_splits_no_count)
+TEST(rescale, a_multiple_of_the_partitions_splits_no_count)
 {
     grow_by_a_multiple(PARTITIONER_MURMUR2);
     grow_by_a_multiple(PARTITIONER_CRC32);
 }
 
-TEST(growth, an_input_can_grow_while_the_processor_is_unloaded)
+TEST(rescale, an_input_can_grow_while_the_processor_is_unloaded)
 {
     struct world *world = begin(PARTITIONER_MURMUR2, 1);
     produce(world, "words", 1);
@@ -236,7 +236,7 @@ TEST(growth, an_input_can_grow_while_the_processor_is_unloaded)
     end(world);
 }
 
-TEST(growth, without_state_there_is_a_task_for_each_partition)
+TEST(rescale, without_state_there_is_a_task_for_each_partition)
 {
     struct world *world = begin(PARTITIONER_MURMUR2, 2);
     engine_add_partitions(&world->engine, "more", 4);
@@ -274,7 +274,7 @@ static void grow_by_another_number(enum partitioner partitioner)
     end(world);
 }
 
-TEST(growth, the_state_moves_with_the_keys)
+TEST(rescale, the_state_moves_with_the_keys)
 {
     grow_by_another_number(PARTITIONER_MURMUR2);
     grow_by_another_number(PARTITIONER_CRC32);
@@ -314,7 +314,7 @@ static bool crash_after(int turns, bool moving)
     return moved;
 }
 
-TEST(growth, a_crash_splits_no_count)
+TEST(rescale, a_crash_splits_no_count)
 {
     for (int turns = 0; turns < 40; turns += 5)
         (void)crash_after(turns, false);
@@ -324,7 +324,7 @@ TEST(growth, a_crash_splits_no_count)
     cr_assert_geq(turns, 3);
 }
 
-TEST(growth, more_tasks_follow_when_all_producers_know_the_partitions)
+TEST(rescale, more_tasks_follow_when_all_producers_know_the_partitions)
 {
     struct world *world = begin(PARTITIONER_CRC32, 1);
     produce(world, "words", 1);
@@ -364,7 +364,7 @@ static void check_kinds(int32_t from, int32_t to, int64_t pass_ms)
     end(world);
 }
 
-TEST(growth, windows_sessions_timers_and_timed_values_move)
+TEST(rescale, windows_sessions_timers_and_timed_values_move)
 {
     check_kinds(2, 3, 1000);
     check_kinds(2, 4, 601000);

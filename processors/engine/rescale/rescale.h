@@ -1,12 +1,12 @@
 /*
- * growth.h - gives a processor more tasks, and moves its state to them, when its inputs get more
+ * rescale.h - gives a processor more tasks, and moves its state to them, when its inputs get more
  * partitions.
  *
  * Clients choose the partition of a key as a hash modulo the number of partitions. If an input of a
  * processor with n tasks grows to m partitions, and m is
  *
  *  - a multiple of n: the n tasks also read the new partitions (processor_task_reads), and each key
- *    stays with its task. After GROWTH_SETTLE_MS, when all producers know the new partitions, the
+ *    stays with its task. After RESCALE_SETTLE_MS, when all producers know the new partitions, the
  *    state moves to m tasks.
  *  - not a multiple: most keys change their task. The n tasks read the old partitions up to the
  *    offsets at which they ended when the topic grew, the marks. The new partitions wait. Then the
@@ -20,38 +20,38 @@
  *     u8 0 (not a checkpoint) | u8 version | u8 0, or 1 + hash while the state moves | u32 tasks
  *   | u32 marks × { uuid topic | u32 partition | u32 partitions | u64 offset }
  */
-#ifndef PROCESSORS_ENGINE_RESCALE_GROWTH_H
-#define PROCESSORS_ENGINE_RESCALE_GROWTH_H
+#ifndef PROCESSORS_ENGINE_RESCALE_RESCALE_H
+#define PROCESSORS_ENGINE_RESCALE_RESCALE_H
 
 #include "processors/engine/engine.h"
 
 enum {
     /* Clients ask for the partitions of a topic at least every 5 minutes by default
      * (metadata.max.age.ms, topic.metadata.refresh.interval.ms). */
-    GROWTH_SETTLE_MS = 600000,
-    GROWTH_RETRY_MS = 60000, /* delay after an attempt to move the state */
-    GROWTH_CHECK_MS = 20,    /* while the tasks read up to the marks */
-    GROWTH_NO_HASH = 2,
+    RESCALE_SETTLE_MS = 600000,
+    RESCALE_RETRY_MS = 60000, /* delay after an attempt to move the state */
+    RESCALE_CHECK_MS = 20,    /* while the tasks read up to the marks */
+    RESCALE_NO_HASH = 2,
 };
 
-struct growth_mark {
+struct rescale_mark {
     struct uuid topic;
     int32_t partition;
     int32_t partitions; /* how many the topic had when the mark was set */
     int64_t offset;
 };
 
-struct growth {
+struct rescale {
     struct processor *processor;
     int32_t tasks; /* how many tasks have the state */
     bool required; /* these tasks can't read the new partitions */
     bool saved;    /* log_commit has accepted the marks */
     bool ready;    /* the tasks have processed everything before the marks */
     bool moving;   /* the changelogs may have rows of a move that did not end */
-    /* While the state moves: an enum partitioner, or GROWTH_NO_HASH if the rows stay. */
+    /* While the state moves: an enum partitioner, or RESCALE_NO_HASH if the rows stay. */
     uint8_t hash;
     bool refused; /* the partitions do not follow from the keys, so the state can't move */
-    struct growth_mark *marks;
+    struct rescale_mark *marks;
     size_t mark_count, mark_capacity;
     int64_t align_to; /* all tasks close their windows up to this time; or TASK_NO_TIME */
     struct timer timer;
@@ -60,42 +60,42 @@ struct growth {
 
 /* Note that the inputs of a processor have more partitions. Returns whether it must start again if
  * it is running. */
-bool growth_note(struct processor *processor);
+bool rescale_note(struct processor *processor);
 /* Before a processor starts, or stops to start again: find out whether its state must move. */
-void growth_open(struct processor *processor);
+void rescale_open(struct processor *processor);
 /* Called when the runners of a processor have been created. */
-void growth_start(struct processor *processor);
-/* Before a processor starts again because the one that took its place could not: call growth_open.
- * Returns false if the other one has begun to move the state, so that the processor can't start. */
-bool growth_reopen(struct processor *processor);
-void growth_free(struct processor *processor);
+void rescale_start(struct processor *processor);
+/* Before a processor starts again because its replacement could not: call rescale_open.
+ * Returns false if the replacement has begun to move the state, so that the processor can't start. */
+bool rescale_reopen(struct processor *processor);
+void rescale_free(struct processor *processor);
 /* Return whether the processor waits for inputs that have fewer partitions than others. */
-bool growth_waits(const struct processor *processor);
-/* Let the task close its windows up to growth.align_to. Returns false if this is not set. */
-bool growth_align(struct runner *runner);
+bool rescale_waits(const struct processor *processor);
+/* Let the task close its windows up to rescale.align_to. Returns false if this is not set. */
+bool rescale_align(struct runner *runner);
 
 /* Return the topic of an input. Returns NULL if it does not exist, or if all tasks share it. */
-const struct topic *growth_topic(const struct processor *processor, size_t input);
+const struct topic *rescale_topic(const struct processor *processor, size_t input);
 
-/* ---- growth_marks.c -------------------------------------------------------------------------- */
+/* ---- rescale_marks.c ------------------------------------------------------------------------- */
 
 /* Return the mark of a partition, or NULL. */
-const struct growth_mark *growth_find(const struct growth *growth, const struct log *log);
+const struct rescale_mark *rescale_find(const struct rescale *rescale, const struct log *log);
 /* Set the mark of a partition. */
-void growth_mark(struct growth *growth, const struct log *log, int64_t offset);
+void rescale_mark(struct rescale *rescale, const struct log *log, int64_t offset);
 /* Return how many partitions of a topic have marks. */
-int32_t growth_marked(const struct growth *growth, const struct uuid *topic);
+int32_t rescale_marked(const struct rescale *rescale, const struct uuid *topic);
 /* Put the entry into `writes`, or delete it. */
-void growth_write(const struct growth *growth, struct write_batch *writes);
-void growth_delete(const struct growth *growth, struct write_batch *writes);
+void rescale_write(const struct rescale *rescale, struct write_batch *writes);
+void rescale_delete(const struct rescale *rescale, struct write_batch *writes);
 /* Read the entry. Returns false if there is none. */
-bool growth_read(struct growth *growth) MUST_CHECK;
+bool rescale_read(struct rescale *rescale) MUST_CHECK;
 /* Store the marks. Nothing has to wait for this: after a crash, storage has no records that were
  * committed later, unless it has the marks, too. */
-void growth_commit(struct growth *growth);
+void rescale_commit(struct rescale *rescale);
 /* After a simulated crash: free the write batches that were in flight. */
-void growth_commits_done(struct processors *processors);
+void rescale_commits_done(struct processors *processors);
 /* Return the offset before which the tasks read a partition; INT64_MAX: there is no limit. */
-int64_t growth_end(const struct processor *processor, const struct log *log);
+int64_t rescale_end(const struct processor *processor, const struct log *log);
 
 #endif

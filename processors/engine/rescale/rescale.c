@@ -1,5 +1,5 @@
-/* Decides when the state of a processor moves to more tasks. See growth.h. */
-#include "processors/engine/rescale/growth.h"
+/* Decides when the state of a processor moves to more tasks. See rescale.h. */
+#include "processors/engine/rescale/rescale.h"
 
 #include "processors/engine/processor.h"
 #include "processors/engine/rescale/repartition.h"
@@ -9,51 +9,51 @@
 /* ---- where the tasks stop -------------------------------------------------------------------- */
 
 /* Return whether the topic has got more partitions since it was marked, and for the first time. */
-static bool has_grown_since(const struct growth *growth, const struct growth_mark *mark)
+static bool has_grown_since(const struct rescale *rescale, const struct rescale_mark *mark)
 {
     const struct topic *topic =
-        storage_topic_by_id(growth->processor->owner->storage, &mark->topic);
-    int32_t marked = growth_marked(growth, &mark->topic);
+        storage_topic_by_id(rescale->processor->owner->storage, &mark->topic);
+    int32_t marked = rescale_marked(rescale, &mark->topic);
     return topic && marked == mark->partitions && topic->log_count > marked;
 }
 
 /* Let the runners stop at the ends that their inputs have now. The marks of topics that had already
  * grown before stay. Returns whether a mark has changed. */
-static bool set_marks(struct growth *growth)
+static bool set_marks(struct rescale *rescale)
 {
-    const struct processor *processor = growth->processor;
+    const struct processor *processor = rescale->processor;
     bool changed = false;
-    for (size_t i = 0; i < growth->mark_count; i++) {
+    for (size_t i = 0; i < rescale->mark_count; i++) {
         const struct topic *topic =
-            storage_topic_by_id(processor->owner->storage, &growth->marks[i].topic);
-        if (!has_grown_since(growth, &growth->marks[i]))
+            storage_topic_by_id(processor->owner->storage, &rescale->marks[i].topic);
+        if (!has_grown_since(rescale, &rescale->marks[i]))
             continue;
-        const struct log *log = topic->logs[growth->marks[i].partition];
-        growth_mark(growth, log, log->end_offset);
+        const struct log *log = topic->logs[rescale->marks[i].partition];
+        rescale_mark(rescale, log, log->end_offset);
         changed = true;
     }
     for (size_t i = 0; i < processor->runner_count; i++) {
         struct runner *runner = processor->runners[i];
         for (size_t j = 0; j < runner->input_count; j++) {
             struct runner_input *input = &runner->inputs[j];
-            if (!growth_find(growth, input->log)) {
-                growth_mark(growth, input->log, input->log->end_offset);
+            if (!rescale_find(rescale, input->log)) {
+                rescale_mark(rescale, input->log, input->log->end_offset);
                 changed = true;
             }
-            input->stop_at = growth_find(growth, input->log)->offset;
+            input->stop_at = rescale_find(rescale, input->log)->offset;
         }
     }
     return changed;
 }
 
 /* Let the runners continue after the marks, if there are any. */
-static void remove_marks(struct growth *growth)
+static void remove_marks(struct rescale *rescale)
 {
-    const struct processor *processor = growth->processor;
-    if (!growth->mark_count)
+    const struct processor *processor = rescale->processor;
+    if (!rescale->mark_count)
         return;
-    growth->mark_count = 0;
-    growth->align_to = TASK_NO_TIME;
+    rescale->mark_count = 0;
+    rescale->align_to = TASK_NO_TIME;
     for (size_t i = 0; i < processor->runner_count; i++) {
         struct runner *runner = processor->runners[i];
         for (size_t j = 0; j < runner->input_count; j++)
@@ -71,7 +71,7 @@ static bool is_spread(const struct processor *processor)
            !(processor->settings.processor->flags & MR_P_ONE_TASK);
 }
 
-const struct topic *growth_topic(const struct processor *processor, size_t input)
+const struct topic *rescale_topic(const struct processor *processor, size_t input)
 {
     const struct task_settings *settings = &processor->settings;
     return settings->processor->inputs[input]->role == MR_IN_GLOBAL
@@ -84,16 +84,16 @@ static bool inputs_agree(const struct processor *processor)
 {
     int32_t most = processor_partitions(processor);
     for (size_t i = 0; i < processor->settings.input_count; i++) {
-        const struct topic *topic = growth_topic(processor, i);
+        const struct topic *topic = rescale_topic(processor, i);
         if (topic && topic->log_count != most)
             return false;
     }
     return true;
 }
 
-bool growth_waits(const struct processor *processor)
+bool rescale_waits(const struct processor *processor)
 {
-    return processor->growth && processor->growth->required && !inputs_agree(processor);
+    return processor->rescale && processor->rescale->required && !inputs_agree(processor);
 }
 
 /* Return whether the state can move when all inputs have grown. Inputs that need not have equally
@@ -158,11 +158,11 @@ static bool is_converting(const struct processor *processor)
     return converting;
 }
 
-bool growth_align(struct runner *runner)
+bool rescale_align(struct runner *runner)
 {
-    const struct growth *growth = runner->processor->growth;
+    const struct rescale *rescale = runner->processor->rescale;
     struct task *task = runner->task;
-    if (!growth || growth->align_to == TASK_NO_TIME || runner->index == TASK_GLOBAL)
+    if (!rescale || rescale->align_to == TASK_NO_TIME || runner->index == TASK_GLOBAL)
         return false;
     for (size_t i = 0; i < task->input_count; i++) {
         if (runner->inputs[i].chunk_count ||
@@ -171,107 +171,107 @@ bool growth_align(struct runner *runner)
     }
     for (size_t i = 0; i < task->input_count; i++)
         task->inputs[i].active = false;
-    task->advance_to = growth->align_to;
-    if (task->next_due <= growth->align_to && task->watermark < growth->align_to)
+    task->advance_to = rescale->align_to;
+    if (task->next_due <= rescale->align_to && task->watermark < rescale->align_to)
         runner->step_needed = true;
     return true;
 }
 
 /* Let the processor stop, move its state, and start again. */
-static void begin_move(struct growth *growth)
+static void begin_move(struct rescale *rescale)
 {
-    struct processor *processor = growth->processor;
-    growth->ready = true;
+    struct processor *processor = rescale->processor;
+    rescale->ready = true;
     struct change *change = change_create(processor->owner);
     change_add(change, processor, false);
     change_advance(change);
 }
 
 /* Return after how many milliseconds to check again; 0: the state can move. */
-static int64_t growth_check(struct growth *growth)
+static int64_t rescale_check(struct rescale *rescale)
 {
     int64_t watermark;
     bool aligned;
-    if (growth->required && !growth->saved)
-        growth_commit(growth);
-    if (!inputs_agree(growth->processor))
-        return GROWTH_RETRY_MS; /* when the others grow, the processor starts again */
-    if (!growth->mark_count)
-        (void)set_marks(growth);
-    if (!have_reached_marks(growth->processor, &watermark, &aligned) ||
-        is_converting(growth->processor))
-        return GROWTH_CHECK_MS;
+    if (rescale->required && !rescale->saved)
+        rescale_commit(rescale);
+    if (!inputs_agree(rescale->processor))
+        return RESCALE_RETRY_MS; /* when the others grow, the processor starts again */
+    if (!rescale->mark_count)
+        (void)set_marks(rescale);
+    if (!have_reached_marks(rescale->processor, &watermark, &aligned) ||
+        is_converting(rescale->processor))
+        return RESCALE_CHECK_MS;
     if (aligned)
         return 0;
-    if (!growth->required) {
-        remove_marks(growth);
-        return GROWTH_RETRY_MS;
+    if (!rescale->required) {
+        remove_marks(rescale);
+        return RESCALE_RETRY_MS;
     }
-    growth->align_to = watermark;
-    for (size_t i = 0; i < growth->processor->runner_count; i++)
-        runner_continue(growth->processor->runners[i]);
-    return GROWTH_CHECK_MS;
+    rescale->align_to = watermark;
+    for (size_t i = 0; i < rescale->processor->runner_count; i++)
+        runner_continue(rescale->processor->runners[i]);
+    return RESCALE_CHECK_MS;
 }
 
-static void growth_wait(struct growth *growth, int64_t ms)
+static void rescale_wait(struct rescale *rescale, int64_t ms)
 {
-    const struct platform *platform = growth->processor->owner->platform;
-    timer_set(platform->timers, &growth->timer,
+    const struct platform *platform = rescale->processor->owner->platform;
+    timer_set(platform->timers, &rescale->timer,
         clock_monotonic_ns(platform->clock) + ms * CLOCK_NS_PER_MS);
 }
 
-static void growth_timer_fired(struct timer *timer)
+static void rescale_timer_fired(struct timer *timer)
 {
-    struct growth *growth = container_of(timer, struct growth, timer);
-    const struct processor *processor = growth->processor;
+    struct rescale *rescale = container_of(timer, struct rescale, timer);
+    const struct processor *processor = rescale->processor;
     if (processor->state != PROCESSOR_RUNNING || processor->owner->stopping)
-        return; /* growth_start sets the timer again */
-    int64_t ms = processor->change ? GROWTH_RETRY_MS : growth_check(growth);
+        return; /* rescale_start sets the timer again */
+    int64_t ms = processor->change ? RESCALE_RETRY_MS : rescale_check(rescale);
     if (ms)
-        growth_wait(growth, ms);
+        rescale_wait(rescale, ms);
     else
-        begin_move(growth);
+        begin_move(rescale);
 }
 
 /* ---- creation -------------------------------------------------------------------------------- */
 
-static struct growth *growth_create(struct processor *processor, int32_t tasks)
+static struct rescale *rescale_create(struct processor *processor, int32_t tasks)
 {
-    struct growth *growth = mem_zalloc(1, sizeof(*growth));
-    growth->processor = processor;
-    growth->tasks = tasks;
-    growth->align_to = TASK_NO_TIME;
-    growth->timer.fire = growth_timer_fired;
-    return growth;
+    struct rescale *rescale = mem_zalloc(1, sizeof(*rescale));
+    rescale->processor = processor;
+    rescale->tasks = tasks;
+    rescale->align_to = TASK_NO_TIME;
+    rescale->timer.fire = rescale_timer_fired;
+    return rescale;
 }
 
-void growth_free(struct processor *processor)
+void rescale_free(struct processor *processor)
 {
-    struct growth *growth = processor->growth;
-    if (!growth)
+    struct rescale *rescale = processor->rescale;
+    if (!rescale)
         return;
-    repartition_free(growth->repartition);
-    timer_cancel(processor->owner->platform->timers, &growth->timer);
-    mem_free(growth->marks);
-    mem_free(growth);
-    processor->growth = NULL;
+    repartition_free(rescale->repartition);
+    timer_cancel(processor->owner->platform->timers, &rescale->timer);
+    mem_free(rescale->marks);
+    mem_free(rescale);
+    processor->rescale = NULL;
 }
 
-bool growth_note(struct processor *processor)
+bool rescale_note(struct processor *processor)
 {
-    struct growth *growth = processor->growth;
-    if (growth && growth->required && !growth->moving) {
-        bool changed = set_marks(growth);
+    struct rescale *rescale = processor->rescale;
+    if (rescale && rescale->required && !rescale->moving) {
+        bool changed = set_marks(rescale);
         if (changed)
-            growth_commit(growth);
+            rescale_commit(rescale);
         return changed;
     }
     if (processor->state != PROCESSOR_RUNNING || !is_spread(processor) ||
         !processor_stored_tasks(processor))
         return true;
-    if (growth)
-        remove_marks(growth);
-    growth_free(processor);
+    if (rescale)
+        remove_marks(rescale);
+    rescale_free(processor);
     if (processor_task_count(processor) == processor->task_count)
         return true;
     if (processor->bounded)
@@ -283,20 +283,20 @@ bool growth_note(struct processor *processor)
             processor->name);
         return true;
     }
-    growth = processor->growth = growth_create(processor, processor->task_count);
-    growth->required = true;
-    (void)set_marks(growth);
-    growth_commit(growth);
+    rescale = processor->rescale = rescale_create(processor, processor->task_count);
+    rescale->required = true;
+    (void)set_marks(rescale);
+    rescale_commit(rescale);
     return true;
 }
 
 /* Return whether a task has a position in the partition. */
-static bool was_read(const struct growth *growth, const struct log *log)
+static bool was_read(const struct rescale *rescale, const struct log *log)
 {
     struct task_checkpoint checkpoint;
-    if (log->partition < growth->tasks)
+    if (log->partition < rescale->tasks)
         return true;
-    if (runner_read_checkpoint(growth->processor, log->partition % growth->tasks, &checkpoint))
+    if (runner_read_checkpoint(rescale->processor, log->partition % rescale->tasks, &checkpoint))
         return false;
     bool found = false;
     for (size_t i = 0; i < checkpoint.input_count; i++)
@@ -308,56 +308,56 @@ static bool was_read(const struct growth *growth, const struct log *log)
 
 /* The topics grew while the processor was not loaded. Where their partitions ended then is not
  * known, so take their present ends. */
-static void mark_ends(struct growth *growth)
+static void mark_ends(struct rescale *rescale)
 {
-    const struct processor *processor = growth->processor;
+    const struct processor *processor = rescale->processor;
     for (size_t i = 0; i < processor->settings.input_count; i++) {
-        const struct topic *topic = growth_topic(processor, i);
+        const struct topic *topic = rescale_topic(processor, i);
         for (int32_t p = 0; topic && p < topic->log_count; p++) {
-            if (was_read(growth, topic->logs[p]))
-                growth_mark(growth, topic->logs[p], topic->logs[p]->end_offset);
+            if (was_read(rescale, topic->logs[p]))
+                rescale_mark(rescale, topic->logs[p], topic->logs[p]->end_offset);
         }
     }
 }
 
-void growth_open(struct processor *processor)
+void rescale_open(struct processor *processor)
 {
     const struct processors_load *load = processor->change ? processor->change->load : NULL;
-    struct growth *growth = processor->growth;
-    if (growth && (growth->ready || growth->required || growth->refused))
+    struct rescale *rescale = processor->rescale;
+    if (rescale && (rescale->ready || rescale->required || rescale->refused))
         return;
-    if (growth)
-        remove_marks(growth);
-    growth_free(processor);
+    if (rescale)
+        remove_marks(rescale);
+    rescale_free(processor);
     if (!is_spread(processor) || (load && load->rewind))
         return;
     int32_t stored = processor_stored_tasks(processor), count = processor_task_count(processor);
-    growth = growth_create(processor, stored);
-    bool found = growth_read(growth);
+    rescale = rescale_create(processor, stored);
+    bool found = rescale_read(rescale);
     if (!found && stored && stored < count && can_move(processor)) {
-        growth->required = true;
-        mark_ends(growth);
-        growth_commit(growth);
+        rescale->required = true;
+        mark_ends(rescale);
+        rescale_commit(rescale);
     }
-    processor->growth = growth;
-    if (!growth->required &&
+    processor->rescale = rescale;
+    if (!rescale->required &&
         (!stored || stored != count || count >= processor_partitions(processor)))
-        growth_free(processor);
+        rescale_free(processor);
 }
 
-void growth_start(struct processor *processor)
+void rescale_start(struct processor *processor)
 {
-    struct growth *growth = processor->growth;
-    if (!growth || growth->refused || (processor->bounded && !growth->required))
+    struct rescale *rescale = processor->rescale;
+    if (!rescale || rescale->refused || (processor->bounded && !rescale->required))
         return;
-    growth->ready = false;
-    growth->align_to = TASK_NO_TIME;
-    growth_wait(growth, growth->required ? 0 : GROWTH_SETTLE_MS);
+    rescale->ready = false;
+    rescale->align_to = TASK_NO_TIME;
+    rescale_wait(rescale, rescale->required ? 0 : RESCALE_SETTLE_MS);
 }
 
-bool growth_reopen(struct processor *processor)
+bool rescale_reopen(struct processor *processor)
 {
-    growth_free(processor);
-    growth_open(processor);
-    return !processor->growth || !processor->growth->moving;
+    rescale_free(processor);
+    rescale_open(processor);
+    return !processor->rescale || !processor->rescale->moving;
 }

@@ -1,4 +1,4 @@
-/* Lanes: the tasks of one processor run on several workers. */
+/* The tasks of one processor run on several workers. */
 #include <errno.h>
 #include <stdio.h>
 
@@ -101,7 +101,7 @@ static void produce(struct world *world, int32_t partitions)
 
 /* ---- tests ----------------------------------------------------------------------------------- */
 
-TEST(lanes, one_worker_runs_all_tasks_by_default)
+TEST(processor_workers, one_worker_runs_all_tasks_by_default)
 {
     struct world *world = begin(WORKERS_MAX, 4);
     cr_assert_eq(engine_load(&world->engine, "builtin:copy", NULL, NULL, NULL), 0);
@@ -110,7 +110,7 @@ TEST(lanes, one_worker_runs_all_tasks_by_default)
     end(world);
 }
 
-TEST(lanes, tasks_are_spread_over_the_workers)
+TEST(processor_workers, tasks_are_spread_over_the_workers)
 {
     static const char *const three[] = { "workers=3", NULL };
     struct world *world = begin(WORKERS_MAX, 4);
@@ -131,7 +131,7 @@ TEST(lanes, tasks_are_spread_over_the_workers)
     end(world);
 }
 
-TEST(lanes, grow_with_the_partitions_but_are_not_more_than_tasks)
+TEST(processor_workers, grow_with_the_partitions_but_are_not_more_than_tasks)
 {
     static const char *const six[] = { "workers=6", NULL };
     struct world *world = begin(WORKERS_MAX, 2);
@@ -145,7 +145,7 @@ TEST(lanes, grow_with_the_partitions_but_are_not_more_than_tasks)
     end(world);
 }
 
-TEST(lanes, the_others_do_the_work_of_a_worker_that_can_not_start)
+TEST(processor_workers, the_others_do_the_work_of_a_worker_that_can_not_start)
 {
     static const char *const four[] = { "workers=4", NULL };
     struct world *world = begin(2, 4);

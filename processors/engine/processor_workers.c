@@ -1,5 +1,5 @@
 /*
- * Starts and stops the lanes of a processor. The first lane starts while the processor is opened,
+ * Starts and stops the workers of a processor. The first starts while the processor is opened,
  * and makes the first call of `create`. The others start when the number of tasks is known; their
  * worker processes start with the first job. So nothing here blocks the loop.
  */
@@ -10,13 +10,13 @@
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
 
-int processor_start_lane(struct processor *processor, struct lane *lane)
+int processor_start_worker(struct processor *processor, struct worker *worker)
 {
     struct workers *workers = processor->owner->workers;
-    return workers->start(workers, processor->name, &lane->worker);
+    return workers->start(workers, processor->name, &worker->thread);
 }
 
-/* ---- ending a lane --------------------------------------------------------------------------- */
+/* ---- ending a worker ------------------------------------------------------------------------- */
 
 struct process_end {
     struct work_job job;
@@ -48,41 +48,41 @@ static void end_process(struct processors *owner, struct worker_process *process
     work_submit(owner->platform->work, &end->job);
 }
 
-static void end_last_lane(struct processor *processor)
+static void end_last_worker(struct processor *processor)
 {
-    struct lane *lane = &processor->lanes[--processor->lane_count];
-    if (lane->worker)
-        processor->owner->workers->stop(processor->owner->workers, lane->worker);
-    end_process(processor->owner, lane->process);
+    struct worker *worker = &processor->workers[--processor->worker_count];
+    if (worker->thread)
+        processor->owner->workers->stop(processor->owner->workers, worker->thread);
+    end_process(processor->owner, worker->process);
 }
 
-void processor_free_lanes(struct processor *processor)
+void processor_free_workers(struct processor *processor)
 {
-    while (processor->lane_count)
-        end_last_lane(processor);
-    mem_free(processor->lanes);
-    processor->lanes = NULL;
+    while (processor->worker_count)
+        end_last_worker(processor);
+    mem_free(processor->workers);
+    processor->workers = NULL;
 }
 
-/* ---- the number of lanes --------------------------------------------------------------------- */
+/* ---- the number of workers ------------------------------------------------------------------- */
 
-static int add_lane(struct processor *processor)
+static int add_worker(struct processor *processor)
 {
-    struct lane *lane = &processor->lanes[processor->lane_count];
-    const struct worker_process *first = processor->lanes[0].process;
-    *lane = (struct lane){ 0 };
-    int r = first ? worker_process_copy(first, &lane->process) : 0;
+    struct worker *worker = &processor->workers[processor->worker_count];
+    const struct worker_process *first = processor->workers[0].process;
+    *worker = (struct worker){ 0 };
+    int r = first ? worker_process_copy(first, &worker->process) : 0;
     if (r == 0)
-        r = processor_start_lane(processor, lane);
+        r = processor_start_worker(processor, worker);
     if (r)
-        end_process(processor->owner, lane->process);
+        end_process(processor->owner, worker->process);
     else
-        processor->lane_count++;
+        processor->worker_count++;
     return r;
 }
 
 /* Return the setting `workers`. By default, a bounded run uses all cores. */
-static size_t wanted_lanes(const struct processor *processor, size_t tasks)
+static size_t wanted_workers(const struct processor *processor, size_t tasks)
 {
     size_t wanted = (size_t)processor->settings.workers;
     cpu_set_t cores;
@@ -95,41 +95,41 @@ static size_t wanted_lanes(const struct processor *processor, size_t tasks)
     return wanted ? wanted : 1;
 }
 
-void processor_set_lanes(struct processor *processor, size_t tasks)
+void processor_set_workers(struct processor *processor, size_t tasks)
 {
-    size_t wanted = wanted_lanes(processor, tasks);
-    while (processor->lane_count > wanted)
-        end_last_lane(processor);
-    processor->lanes = mem_realloc(processor->lanes, wanted * sizeof(*processor->lanes));
+    size_t wanted = wanted_workers(processor, tasks);
+    while (processor->worker_count > wanted)
+        end_last_worker(processor);
+    processor->workers = mem_realloc(processor->workers, wanted * sizeof(*processor->workers));
     int r = 0;
-    while (r == 0 && processor->lane_count < wanted)
-        r = add_lane(processor);
-    for (size_t i = 0; i < processor->lane_count; i++) { /* the lanes do not move any more */
-        list_init(&processor->lanes[i].restoring_first);
-        list_init(&processor->lanes[i].restoring);
+    while (r == 0 && processor->worker_count < wanted)
+        r = add_worker(processor);
+    for (size_t i = 0; i < processor->worker_count; i++) { /* the workers do not move any more */
+        list_init(&processor->workers[i].restoring_first);
+        list_init(&processor->workers[i].restoring);
     }
     if (r)
         platform_log(processor->owner->platform, LOG_WARNING,
             "processor '%s' runs with %zu of %zu workers: can't start another one: %s",
-            processor->name, processor->lane_count, wanted, c_strerror(-r));
+            processor->name, processor->worker_count, wanted, c_strerror(-r));
 }
 
 /* ---- jobs ------------------------------------------------------------------------------------ */
 
-struct lane *processor_lane(const struct processor *processor, const struct task *task)
+struct worker *processor_worker(const struct processor *processor, const struct task *task)
 {
     size_t i = 0;
     if (task->index != TASK_GLOBAL)
-        return &processor->lanes[(size_t)task->index % processor->lane_count];
-    while (i + 1 < processor->lane_count &&
-           !(processor->lanes[i].globals && processor->lanes[i].globals->task == task))
+        return &processor->workers[(size_t)task->index % processor->worker_count];
+    while (i + 1 < processor->worker_count &&
+           !(processor->workers[i].globals && processor->workers[i].globals->task == task))
         i++;
-    return &processor->lanes[i];
+    return &processor->workers[i];
 }
 
 void processor_run_task(struct processor *processor, struct task *task, enum task_job job)
 {
-    struct worker_process *process = processor_lane(processor, task)->process;
+    struct worker_process *process = processor_worker(processor, task)->process;
     if (process)
         worker_process_run(process, task, job);
     else
@@ -138,13 +138,13 @@ void processor_run_task(struct processor *processor, struct task *task, enum tas
 
 struct buffer_pool *processor_buffers(const struct processor *processor, const struct task *task)
 {
-    struct worker_process *process = processor_lane(processor, task)->process;
+    struct worker_process *process = processor_worker(processor, task)->process;
     return process ? worker_process_buffers(process) : NULL;
 }
 
 void processor_trim_buffers(const struct processor *processor, const struct task *task)
 {
-    struct worker_process *process = processor_lane(processor, task)->process;
+    struct worker_process *process = processor_worker(processor, task)->process;
     if (process)
         worker_process_trim(process);
 }
@@ -152,7 +152,7 @@ void processor_trim_buffers(const struct processor *processor, const struct task
 uint64_t processor_progress(
     const struct processor *processor, const struct task *task, int *ret_callback)
 {
-    const struct worker_process *process = processor_lane(processor, task)->process;
+    const struct worker_process *process = processor_worker(processor, task)->process;
     if (process) {
         enum task_callback running;
         uint64_t progress = worker_process_progress(process, &running);
