@@ -39,6 +39,7 @@ processors_sources = isolation_sources + files(
   'engine/runner/runner_pause.c',
   'engine/runner/runner_restart.c',
   'engine/runner/runner_restore.c',
+  'engine/runner/runner_state.c',
   'engine/runner/runner_writers.c',
   'engine/runs.c',
   'engine/transfer.c',

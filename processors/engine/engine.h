@@ -15,9 +15,6 @@
 #include "processors/engine/runs.h"
 #include "processors/isolation/worker_process.h"
 #include "processors/loaders/plugin.h"
-#include "processors/loop/activity.h"
-#include "processors/loop/restarts.h"
-#include "processors/loop/writers.h"
 #include "processors/task/task.h"
 
 struct processors {
@@ -57,7 +54,7 @@ void watchdog_fired(struct timer *timer);
 
 /* A thread and its worker process, which run jobs one after the other. Task i of a processor runs
  * in worker i modulo the number of workers. */
-struct worker {
+struct processor_worker {
     struct work *thread;
     struct worker_process *process; /* runs the plugin; NULL: the thread runs it */
     struct runner *globals;         /* reads the global tables: see globals.h; or NULL */
@@ -125,7 +122,7 @@ struct processor {
     bool has_settings;
     char **targets; /* names of the topics it writes, in the order of task.targets */
     size_t target_count;
-    struct worker *workers; /* at least one */
+    struct processor_worker *workers; /* at least one */
     size_t worker_count;
     struct task *trial; /* used for the first call of `create` only, while TRYING */
     struct work_job trial_job;
@@ -182,13 +179,14 @@ void change_free(struct change *change);
 /* ---- processor_workers.c: the threads and processes that run its tasks ----------------------- */
 
 /* Start the thread of a worker. Returns 0 or -errno. */
-int processor_start_worker(struct processor *processor, struct worker *worker) MUST_CHECK;
+int processor_start_worker(struct processor *processor, struct processor_worker *worker) MUST_CHECK;
 /* Start or end workers until there are as many as the setting `workers` says, but not more than
  * tasks. No job may be running. If one can't start, logs a warning; the others do its work. */
 void processor_set_workers(struct processor *processor, size_t tasks);
 void processor_free_workers(struct processor *processor);
 /* Return the worker that runs the jobs of a task. */
-struct worker *processor_worker(const struct processor *processor, const struct task *task);
+struct processor_worker *processor_worker(
+    const struct processor *processor, const struct task *task);
 /* On the thread of the task's worker: run a job. */
 void processor_run_task(struct processor *processor, struct task *task, enum task_job job);
 /* Return the memory for record batches that the task will read, or NULL if any memory will do. */
@@ -207,145 +205,5 @@ void registration_write(const struct processor *processor, struct out *out);
  * -EPROTO if a newer version has written it. */
 int registration_read(struct processors *owner, struct bytes name, struct bytes value,
     struct processor **ret) MUST_CHECK;
-
-/* ---- runner.c: one task on the loop's thread ------------------------------------------------- */
-
-enum {
-    RUNNER_READ_BYTES = 256 << 10,   /* size of one read of an input */
-    RUNNER_READ_BYTES_MAX = 1 << 20, /* largest size of a read, used if there are few tasks */
-    /* Each write batch has fixed costs, so a few tasks read much at once. All tasks of a processor
-     * together read this many bytes at once, or RUNNER_READ_BYTES each. */
-    RUNNER_READ_BYTES_ALL = 4 << 20,
-    RUNNER_READ_BYTES_MIN = 16 << 10, /* smallest size of a read, used if a task has many inputs */
-    /* about how many bytes are read ahead for all inputs of a task */
-    RUNNER_INPUT_BYTES = 4 << 20,
-    RUNNER_CHUNKS = 2,     /* how many chunks are read ahead for one input */
-    RUNNER_RETRY_MS = 100, /* delay after the first MR_RETRY; each further MR_RETRY doubles it */
-    RUNNER_RETRY_MAX_MS = 30000,
-    RUNNER_FULL_MS = 1000, /* delay before the next commit when the disk is full */
-    /* Delete the start of a changelog when it has this many records that are no longer needed. */
-    RUNNER_TRIM_RECORDS = 10000,
-};
-
-enum runner_state {
-    RUNNER_RESTORING,
-    RUNNER_RUNNING,
-    RUNNER_FAILED,
-    RUNNER_RESTARTING, /* starts again from its last checkpoint; `reason` says why */
-    RUNNER_FINISHED,   /* a bounded run: everything is processed and committed */
-    RUNNER_ENDING,     /* the worker destroys the plugin's instance */
-    RUNNER_STOPPED,
-};
-
-struct runner_input {
-    struct runner *runner;
-    struct log *log;
-    struct log_waiter waiter;
-    struct log_read read;
-    bool reading;
-    int64_t next_offset; /* the offset at which the next read starts */
-    /* A bounded run does not read from this offset on. INT64_MAX: the end is not known yet, or the
-     * run is not bounded. */
-    int64_t stop_at;
-    struct runner_chunk {
-        struct buffer *buffer;
-        int64_t end_offset;
-        struct aborted_batches aborted;
-    } chunks[RUNNER_CHUNKS]; /* read, but not yet passed to the task */
-    size_t chunk_count;
-    struct writers *writers; /* of an internal topic; otherwise NULL */
-    int64_t submitted;       /* position in the last write batch that log_commit accepted */
-    int64_t committed;       /* position in the last durable write batch */
-};
-
-struct runner {
-    struct processor *processor;
-    struct processors *owner;
-    int32_t index;
-    enum runner_state state;
-    char reason[PROCESSORS_ERROR_SIZE];
-    struct task *task;
-    struct runner_input *inputs; /* in the order of task->inputs */
-    size_t input_count;
-
-    struct work_job job;
-    enum task_job job_kind;
-    bool job_running;
-    struct watch watch;
-
-    /* something has changed since the last step began, so a new step may have work */
-    bool step_needed;
-    bool sealed;    /* the task holds a write batch that log_commit has not yet accepted */
-    bool in_flight; /* log_commit has accepted `writes`, which is not yet durable */
-    bool waits_for_space, disk_full_logged;
-    bool waits_for_globals; /* see globals.h */
-    bool converts;          /* see conversions.h */
-    bool converted;         /* the checkpoint in `writes` does not need the old rows any more */
-    bool stopping;
-    bool finished; /* the task has finished, but its last write batch may not be durable yet */
-    bool ended;    /* while RESTARTING: the plugin's instance is destroyed */
-    struct restarts restarts;
-    struct task_place failed_at; /* the record at which the plugin failed last; offset -1: none */
-    struct task_skip *skips;     /* the task's skips; the runner owns their reasons */
-    size_t skip_count;
-    struct write_batch writes;
-    /* The last watermark message in the internal topics that the task writes (runner_announce.c),
-     * and the one in `writes`. */
-    struct runner_announced {
-        bool made, idle;
-        int64_t time, at_ns;
-    } announced, announcing;
-    struct out watermark_message; /* the control batch in `writes` */
-    struct out saved_writers;     /* see runner_writers.c */
-    struct list queries;          /* struct processors_query */
-    struct task_query query;      /* the one that the task runs */
-    int64_t timer_at_ns;
-    struct timer timer;    /* for retries, commits and idle inputs */
-    int64_t not_before_ns; /* earliest start of the next step (retry, commit interval, pause) */
-    int64_t retry_ms;
-    int64_t pause_ms; /* see runner_pause.c */
-    struct activity activity;
-
-    size_t restoring; /* index of the store that is being restored */
-    struct log *restore_log;
-    struct log_read restore_read;
-    bool restore_reading;
-    struct buffer *restore_chunk; /* read, but not yet passed to the task; or NULL */
-    int64_t restore_next, restore_end;
-    struct list restore_link; /* in a list of the worker */
-    bool restore_hurries;     /* the list is worker.restoring_first */
-
-    uint64_t write_batches;
-    int64_t last_commit_ms;
-    /* Counters and watermark after the last write batch that log_commit accepted (submitted_...),
-     * and after the last durable write batch (committed_...). */
-    struct task_counters submitted_counters, committed_counters;
-    int64_t submitted_watermark, committed_watermark;
-    struct processors_metric metrics[TASK_METRICS_MAX]; /* the task owns the names */
-    size_t metric_count;
-};
-
-/* Create a runner and its task, which continues from its checkpoint. If the task can't do so, the
- * runner is FAILED. */
-struct runner *runner_create(struct processor *processor, int32_t index);
-/* Restore the state, then start to process records. */
-void runner_start(struct runner *runner);
-/* Commit what the task has done, then stop. Calls processor_runner_stopped, during this
- * call or later. */
-void runner_stop(struct runner *runner);
-/* Retry the commit if storage has refused it with -EAGAIN. */
-void runner_space_available(struct runner *runner);
-/* Skip the record at which the plugin failed, copy it to the dead-letter topic, and start again. If
- * the runner has not failed at a record, nothing changes and the result is false. */
-bool runner_skip_failed(struct runner *runner);
-/* Free a runner. If it has not stopped, its uncommitted work is lost, as in a
- * crash. Accepts NULL. */
-void runner_free(struct runner *runner);
-/* Read a task's checkpoint. If the task has none, *ret is an empty checkpoint. Returns the errors
- * of task_checkpoint_read. */
-int runner_read_checkpoint(
-    const struct processor *processor, int32_t index, struct task_checkpoint *ret) MUST_CHECK;
-/* Return "name/index", the key of the task's checkpoint. The caller frees it with mem_free. */
-char *runner_key(const struct processor *processor, int32_t index);
 
 #endif

@@ -62,7 +62,7 @@ static void list_position(struct listing *listing, const struct storage *storage
  * runner may be running again, but can die at the same record. */
 static bool has_died(const struct runner *runner)
 {
-    return runner->state == RUNNER_RESTARTING || runner->restarts.deaths > 0;
+    return runner_is_restarting(runner->state) || runner->restarts.deaths > 0;
 }
 
 static void list_failure(struct listing *listing, const struct runner *runner)
@@ -80,8 +80,7 @@ static void list_failure(struct listing *listing, const struct runner *runner)
 static int64_t committed_position(const struct runner *runner, const struct runner_input *input)
 {
     /* Of an internal topic, the task does not pass the watermark messages at the end. */
-    bool done =
-        input->writers && !runner->sealed && !runner->in_flight && runner_is_consumed(input);
+    bool done = input->writers && runner->commit == COMMIT_IDLE && runner_is_consumed(input);
     return done ? input->next_offset : input->committed;
 }
 
@@ -144,8 +143,8 @@ static const char *processor_state_name(const struct processor *processor, const
         }
         if (has_died(runner))
             *ret_error = runner->reason;
-        restarting |= runner->state == RUNNER_RESTARTING;
-        restoring |= runner->state == RUNNER_RESTORING;
+        restarting |= runner_is_restarting(runner->state);
+        restoring |= runner->state == RUNNER_STARTING || runner->state == RUNNER_RESTORING;
     }
     if (restarting)
         return "RESTARTING";

@@ -9,6 +9,7 @@
 
 #include "processors/engine/processor.h"
 #include "processors/engine/rewind.h"
+#include "processors/engine/runner/runner.h"
 #include "protocol/base/mem.h"
 
 /* Return the saved position in a partition, or NULL. */

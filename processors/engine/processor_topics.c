@@ -5,6 +5,7 @@
 
 #include "processors/engine/processor.h"
 #include "processors/engine/rescale/rescale.h"
+#include "processors/engine/runner/runner.h"
 #include "processors/plugin/targets.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"

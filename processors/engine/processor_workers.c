@@ -6,11 +6,11 @@
 #include <sched.h>
 #include <string.h>
 
-#include "processors/engine/engine.h"
+#include "processors/engine/runner/runner.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
 
-int processor_start_worker(struct processor *processor, struct worker *worker)
+int processor_start_worker(struct processor *processor, struct processor_worker *worker)
 {
     struct workers *workers = processor->owner->workers;
     return workers->start(workers, processor->name, &worker->thread);
@@ -50,7 +50,7 @@ static void end_process(struct processors *owner, struct worker_process *process
 
 static void end_last_worker(struct processor *processor)
 {
-    struct worker *worker = &processor->workers[--processor->worker_count];
+    struct processor_worker *worker = &processor->workers[--processor->worker_count];
     if (worker->thread)
         processor->owner->workers->stop(processor->owner->workers, worker->thread);
     end_process(processor->owner, worker->process);
@@ -68,9 +68,9 @@ void processor_free_workers(struct processor *processor)
 
 static int add_worker(struct processor *processor)
 {
-    struct worker *worker = &processor->workers[processor->worker_count];
+    struct processor_worker *worker = &processor->workers[processor->worker_count];
     const struct worker_process *first = processor->workers[0].process;
-    *worker = (struct worker){ 0 };
+    *worker = (struct processor_worker){ 0 };
     int r = first ? worker_process_copy(first, &worker->process) : 0;
     if (r == 0)
         r = processor_start_worker(processor, worker);
@@ -116,7 +116,8 @@ void processor_set_workers(struct processor *processor, size_t tasks)
 
 /* ---- jobs ------------------------------------------------------------------------------------ */
 
-struct worker *processor_worker(const struct processor *processor, const struct task *task)
+struct processor_worker *processor_worker(
+    const struct processor *processor, const struct task *task)
 {
     size_t i = 0;
     if (task->index != TASK_GLOBAL)

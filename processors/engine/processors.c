@@ -16,6 +16,7 @@
 #include "processors/engine/rescale/rescale.h"
 #include "processors/engine/rewind.h"
 #include "processors/engine/runner/conversions.h"
+#include "processors/engine/runner/runner.h"
 #include "processors/isolation/secret_paths.h"
 #include "processors/plugin/internal_topics.h"
 #include "protocol/base/mem.h"

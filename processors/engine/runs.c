@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "processors/engine/engine.h"
+#include "processors/engine/runner/runner.h"
 #include "protocol/base/mem.h"
 
 bool runs_has_finished(const struct processor *processor)

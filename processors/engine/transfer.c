@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "processors/engine/processor.h"
+#include "processors/engine/runner/runner.h"
 #include "processors/loop/saved_task.h"
 #include "protocol/base/mem.h"
 

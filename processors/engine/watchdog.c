@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 #include "processors/engine/processor.h"
+#include "processors/engine/runner/runner.h"
 
 /* `create` may load models or other files, so it gets more time than a record. */
 enum { WATCHDOG_MS = 200, WATCHDOG_STOP_MS = 1000, WATCHDOG_CREATE_MS = 60000 };

@@ -92,6 +92,7 @@ unit_tests = {
   'processors/engine/runner/queries': [engine_dep],
   'processors/engine/runner/restore': [engine_dep],
   'processors/engine/runner/runner_inputs': [engine_dep],
+  'processors/engine/runner/runner_state': [processors_dep],
   'processors/isolation/shared': [processors_dep],
   'processors/isolation/worker_process': [processors_dep],
   'processors/isolation/worker_protocol': [processors_dep],

@@ -6,6 +6,7 @@
 
 #include "processors/engine/positions.h"
 #include "processors/engine/rescale/repartition_rows.h"
+#include "processors/engine/runner/runner.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
 

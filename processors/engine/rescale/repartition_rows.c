@@ -1,6 +1,8 @@
 /* Reads the rows of a processor, and sorts them by the tasks that get them. */
 #include "processors/engine/rescale/repartition_rows.h"
 
+#include "processors/engine/runner/runner.h"
+
 #include <errno.h>
 
 #include "protocol/base/mem.h"

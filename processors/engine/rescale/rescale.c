@@ -113,8 +113,8 @@ static bool can_move(const struct processor *processor)
 /* Return whether the runner has processed and committed everything before the marks. */
 static bool has_reached_marks(const struct runner *runner)
 {
-    if (runner->state != RUNNER_RUNNING || runner->job_running || runner->sealed ||
-        runner->in_flight || runner->step_needed)
+    if (runner->state != RUNNER_RUNNING || runner->job_running || runner->commit != COMMIT_IDLE ||
+        runner->step_needed)
         return false;
     for (size_t i = 0; i < runner->input_count; i++) {
         if (runner->inputs[i].chunk_count ||

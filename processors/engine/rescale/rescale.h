@@ -66,7 +66,7 @@ void rescale_open(struct processor *processor);
 /* Called when the runners of a processor have been created. */
 void rescale_start(struct processor *processor);
 /* Before a processor starts again because its replacement could not: call rescale_open.
- * Returns false if the replacement has begun to move the state, so that the processor can't start. */
+ * Returns false if the replacement has begun to move the state: then the processor can't start. */
 bool rescale_reopen(struct processor *processor);
 void rescale_free(struct processor *processor);
 /* Return whether the processor waits for inputs that have fewer partitions than others. */

@@ -1,6 +1,8 @@
 /* Keeps the old rows of stores that are converted. See conversions.h. */
 #include "processors/engine/runner/conversions.h"
 
+#include "processors/engine/runner/runner.h"
+
 #include "protocol/base/mem.h"
 
 /* Let compaction clean the changelogs in a checkpoint, or keep those whose old rows are needed.

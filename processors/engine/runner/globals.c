@@ -3,7 +3,7 @@
  *
  * The tasks of a worker share a thread, so they can share tables without locks. The task that reads
  * these tables has no state of its own: it begins at the start of the topics whenever its worker
- * process starts. The other tasks of the worker wait until it has read all that the topics had then.
+ * process starts. The worker's other tasks wait until it has read all that the topics had then.
  *
  * A worker process can die without a job of the reading task. So each task that starts asks this
  * task for a step first: the step fails if the process has died.
@@ -30,7 +30,7 @@ void globals_start(struct processor *processor)
     }
 }
 
-static struct worker *worker_of(const struct runner *runner)
+static struct processor_worker *worker_of(const struct runner *runner)
 {
     return processor_worker(runner->processor, runner->task);
 }
@@ -40,7 +40,6 @@ bool globals_delay(struct runner *runner)
     struct runner *globals = worker_of(runner)->globals;
     if (!globals || globals == runner)
         return false;
-    runner->waits_for_globals = true;
     if (globals->state == RUNNER_FAILED)
         runner_fail(runner, "%s", globals->reason);
     globals->step_needed = true;
@@ -59,19 +58,26 @@ static bool has_read_all(const struct runner *globals)
     return true;
 }
 
-void globals_advanced(struct runner *globals)
+/* Let the runners that wait for the tables restore their state. */
+static void start_waiting(const struct runner *globals)
 {
     struct processor *processor = globals->processor;
-    if (!has_read_all(globals))
-        return;
     for (size_t i = 0; i < processor->runner_count; i++) {
         struct runner *runner = processor->runners[i];
-        if (!runner->waits_for_globals || worker_of(runner)->globals != globals)
+        if (runner->state != RUNNER_STARTING || worker_of(runner)->globals != globals)
             continue;
-        runner->waits_for_globals = false;
         runner->task->global = globals->task;
         runner_start_restore(runner);
     }
+}
+
+void globals_step_done(struct runner *globals)
+{
+    if (globals->task->more)
+        globals->step_needed = true;
+    if (has_read_all(globals))
+        start_waiting(globals);
+    runner_continue(globals);
 }
 
 void globals_failed(const struct runner *globals)

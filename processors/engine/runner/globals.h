@@ -11,8 +11,9 @@ void globals_start(struct processor *processor);
 /* Return whether a runner must wait for the global tables before it restores its state. It then
  * continues by itself. */
 bool globals_delay(struct runner *runner);
-/* Continue the runners that wait. Called after each step of the runner that reads the tables. */
-void globals_advanced(struct runner *globals);
+/* Continue after a step of the runner that reads the tables, and start the runners that wait for
+ * them. Nothing is committed: after a restart, the tables are read again. */
+void globals_step_done(struct runner *globals);
 /* Let the other runners of the worker fail for the same reason. */
 void globals_failed(const struct runner *globals);
 /* Stop the runners that read the tables, after all others have stopped. Returns how many were not

@@ -23,8 +23,8 @@ static void refuse(struct processors_query *query, int status, const char *forma
 bool runner_submit_query(struct runner *runner)
 {
     struct list *first = list_first(&runner->queries);
-    bool ready = runner->state == RUNNER_RUNNING || runner->state == RUNNER_FINISHED;
-    if (!first || !ready || runner->job_running || runner->sealed || runner->stopping)
+    if (!first || !runner_is_restored(runner->state) || runner->job_running ||
+        commit_has_sealed(runner->commit) || runner->stopping)
         return false;
     const struct processors_query *query = list_entry(first, struct processors_query, link);
     runner->query = (struct task_query){
@@ -83,10 +83,8 @@ void runner_query_done(struct runner *runner)
         continue_query(runner, query);
         runner_continue(runner);
     }
-    if (runner->stopping) {
+    if (runner->stopping)
         runner_refuse_queries(runner);
-        runner_continue_stop(runner);
-    }
 }
 
 void runner_refuse_queries(struct runner *runner)

@@ -1,6 +1,6 @@
 /*
  * Runs one task on the loop's thread: reads its inputs, submits its steps to the worker, and
- * commits its write batches. See engine.h and task.h.
+ * commits its write batches. See runner_state.h and task.h.
  *
  * When nothing fails
  *  - Restore: read the changelogs from the offsets in the checkpoint to their ends, and let the
@@ -78,14 +78,14 @@ void runner_cancel_reads(struct runner *runner)
 PRINTF_LIKE(2, 3)
 void runner_fail(struct runner *runner, const char *format, ...)
 {
-    if (runner->state != RUNNER_RESTORING && runner->state != RUNNER_RUNNING)
+    if (!runner_can_move(runner->state, RUNNER_FAILED))
         return;
     va_list args;
     va_start(args, format);
     (void)vsnprintf(runner->reason, sizeof(runner->reason), format, args);
     va_end(args);
-    runner->state = RUNNER_FAILED;
-    runner->sealed = false;
+    runner_move(runner, RUNNER_FAILED);
+    runner_drop_sealed(runner);
     runner_cancel_reads(runner);
     runner_restore_others(runner);
     platform_log(runner->owner->platform, LOG_ERROR, "processor '%s' failed: %s",
@@ -94,8 +94,7 @@ void runner_fail(struct runner *runner, const char *format, ...)
     if (runner->index == TASK_GLOBAL)
         globals_failed(runner);
     runner_refuse_queries(runner);
-    if (runner->stopping)
-        runner_continue_stop(runner);
+    runner_advance(runner);
 }
 
 /* ---- jobs ------------------------------------------------------------------------------------ */
@@ -108,8 +107,10 @@ static void runner_job_run(struct work_job *job)
 
 void runner_submit(struct runner *runner, enum task_job kind)
 {
+    CHECK(!runner->job_running);
     runner->job_kind = kind;
     runner->job_running = true;
+    runner_check(runner);
     watch_begin(runner->owner, &runner->watch);
     work_submit(processor_worker(runner->processor, runner->task)->thread, &runner->job);
 }
@@ -149,36 +150,29 @@ static void runner_retry_later(struct runner *runner)
         runner->processor->name, runner->task->reason, (long long)*ms);
 }
 
-void runner_check_finished(struct runner *runner)
-{
-    if (!runner->finished || runner->sealed || runner->in_flight || runner->stopping ||
-        runner->state != RUNNER_RUNNING)
-        return;
-    runner->state = RUNNER_FINISHED;
-    runner_cancel_reads(runner);
-    processor_runner_finished(runner->processor);
-}
-
 static void runner_step_done(struct runner *runner)
 {
-    struct task *task = runner->task;
+    const struct task *task = runner->task;
+    if (runner->state != RUNNER_RUNNING)
+        return; /* it has failed during the step */
     switch (task->status) {
-    case TASK_SEALED:
-        runner->retry_ms = 0;
-        runner->sealed = true;
-        break;
-    case TASK_RETRY: runner_retry_later(runner); break;
     case TASK_LOST: runner_lost(runner); return;
     case TASK_FAILED:
         runner->failed_at = task->failed_at;
         runner_fail(runner, "%s", task->reason);
         return;
-    case TASK_IDLE: runner->retry_ms = 0; break;
+    case TASK_RETRY: runner_retry_later(runner); break;
+    case TASK_SEALED:
+    case TASK_IDLE:
+        runner->retry_ms = 0;
+        if (task->finished)
+            runner_move(runner, RUNNER_FINISHING);
+        break;
     }
-    runner->finished = task->finished && task->status != TASK_RETRY;
-    runner_check_finished(runner);
-    if (runner->sealed || runner->index == TASK_GLOBAL)
-        runner_commit(runner);
+    if (runner->index == TASK_GLOBAL)
+        globals_step_done(runner);
+    else if (task->status == TASK_SEALED)
+        runner_commit_sealed(runner);
     else
         runner_continue(runner);
 }
@@ -190,32 +184,19 @@ static void runner_job_done(struct work_job *job)
     task_release_chunks(runner->task);
     runner_log_lines(runner);
     runner_copy_metrics(runner);
-    if (runner->job_kind == TASK_RESTORE)
-        runner_restore_job_done(runner);
-    if (runner->job_kind == TASK_END && !runner->stopping) {
-        runner->ended = true;
-        runner_continue_restart(runner);
+    if (runner->state == RUNNER_ENDING) {
+        runner_move(runner, RUNNER_STOPPED);
+        processor_runner_stopped(runner->processor); /* this may free the runner */
         return;
     }
-    if (runner->job_kind == TASK_QUERY) {
-        runner_query_done(runner);
-        return;
+    switch (runner->job_kind) {
+    case TASK_RESTORE: runner_restore_job_done(runner); break;
+    case TASK_STEP: runner_step_done(runner); break;
+    case TASK_QUERY: runner_query_done(runner); break;
+    case TASK_END: runner_move(runner, RUNNER_BACKOFF); break;
+    case TASK_CREATE: break;
     }
-    if (runner->job_kind == TASK_END) {
-        runner->state = RUNNER_STOPPED;
-        processor_runner_stopped(runner->processor);
-        return;
-    }
-    if (runner->state == RUNNER_RUNNING && runner->job_kind == TASK_STEP)
-        runner_step_done(runner);
-    else if (runner->state == RUNNER_RESTORING && runner->task->status == TASK_LOST)
-        runner_lost(runner);
-    else if (runner->state == RUNNER_RESTORING && runner->task->status == TASK_FAILED)
-        runner_fail(runner, "%s", runner->task->reason);
-    else if (runner->state == RUNNER_RESTORING)
-        runner_continue_restore(runner);
-    if (runner->stopping)
-        runner_continue_stop(runner);
+    runner_advance(runner);
 }
 
 /* ---- steps ----------------------------------------------------------------------------------- */
@@ -280,8 +261,7 @@ void runner_continue(struct runner *runner)
         return;
     for (size_t i = 0; i < runner->input_count; i++)
         runner_read_ahead(&runner->inputs[i]);
-    if (runner->state != RUNNER_RUNNING || runner->job_running || runner->sealed ||
-        runner->finished)
+    if (runner->state != RUNNER_RUNNING || runner->job_running || commit_has_sealed(runner->commit))
         return;
     int64_t now = runner_now_ns(runner);
     if (runner->job_kind != TASK_QUERY && runner_submit_query(runner))
@@ -302,12 +282,11 @@ void runner_continue(struct runner *runner)
 static void runner_timer_fired(struct timer *timer)
 {
     struct runner *runner = container_of(timer, struct runner, timer);
-    if (runner->state == RUNNER_RESTARTING)
-        runner_continue_restart(runner);
-    else if (runner->sealed)
-        runner_commit(runner);
+    if (commit_has_sealed(runner->commit))
+        runner_retry_commit(runner);
     else
         runner_continue(runner);
+    runner_advance(runner);
 }
 
 /* ---- creation -------------------------------------------------------------------------------- */
@@ -329,18 +308,36 @@ struct runner *runner_create(struct processor *processor, int32_t index)
     return runner;
 }
 
-/* ---- stopping -------------------------------------------------------------------------------- */
+/* ---- finishing and stopping ------------------------------------------------------------------ */
 
-void runner_continue_stop(struct runner *runner)
+static void runner_finish(struct runner *runner)
 {
-    if (runner->job_running || runner->state == RUNNER_ENDING || runner->state == RUNNER_STOPPED)
+    runner_move(runner, RUNNER_FINISHED);
+    runner_cancel_reads(runner);
+    processor_runner_finished(runner->processor);
+}
+
+static void runner_continue_stop(struct runner *runner)
+{
+    if (runner->commit == COMMIT_DISK_FULL) /* try it a last time */
+        runner_retry_commit(runner);
+    if (runner->job_running || runner->commit != COMMIT_IDLE || runner->state == RUNNER_STOPPED)
         return;
-    if (runner->sealed && !runner->in_flight && !runner->waits_for_space)
-        runner_commit(runner);
-    if (runner->sealed || runner->in_flight || runner->state == RUNNER_ENDING)
-        return;
-    runner->state = RUNNER_ENDING;
+    runner_move(runner, RUNNER_ENDING);
     runner_submit(runner, TASK_END);
+}
+
+void runner_advance(struct runner *runner)
+{
+    if (runner->stopping)
+        runner_continue_stop(runner);
+    else if (runner_is_restarting(runner->state))
+        runner_continue_restart(runner);
+    else if (runner->state == RUNNER_FINISHING && runner->commit == COMMIT_IDLE)
+        runner_finish(runner);
+    if (runner->state == RUNNER_FINISHING || runner->state == RUNNER_FINISHED)
+        (void)runner_submit_query(runner); /* while RUNNING, runner_continue does this */
+    runner_check(runner);
 }
 
 void runner_stop(struct runner *runner)
@@ -348,7 +345,7 @@ void runner_stop(struct runner *runner)
     runner->stopping = true;
     runner_refuse_queries(runner);
     runner_cancel_reads(runner);
-    runner_continue_stop(runner);
+    runner_advance(runner);
 }
 
 void runner_free(struct runner *runner)
@@ -359,7 +356,7 @@ void runner_free(struct runner *runner)
     /* Does nothing if the runner has stopped, because its instance is already destroyed. */
     processor_run_task(runner->processor, runner->task, TASK_END);
     runner_close_task(runner);
-    if (runner->in_flight) { /* only after a simulated crash, when storage never calls `done` */
+    if (commit_is_in_flight(runner->commit)) { /* after a simulated crash, `done` is not called */
         list_remove(&runner->writes.link);
         write_batch_done(&runner->writes);
     }

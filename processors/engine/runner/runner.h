@@ -1,19 +1,148 @@
 /*
- * runner.h - functions that the runner_*.c files share. engine.h declares `struct runner` and the
- * functions for its owner, and runner.c explains the whole.
+ * runner.h - runs one task on the loop's thread. runner.c explains the whole, and runner_state.h
+ * has the states.
  */
 #ifndef PROCESSORS_ENGINE_RUNNER_RUNNER_H
 #define PROCESSORS_ENGINE_RUNNER_RUNNER_H
 
 #include "processors/engine/engine.h"
+#include "processors/engine/runner/runner_state.h"
+#include "processors/loop/activity.h"
+#include "processors/loop/restarts.h"
+#include "processors/loop/writers.h"
+
+enum {
+    RUNNER_READ_BYTES = 256 << 10,   /* size of one read of an input */
+    RUNNER_READ_BYTES_MAX = 1 << 20, /* largest size of a read, used if there are few tasks */
+    /* Each write batch has fixed costs, so a few tasks read much at once. All tasks of a processor
+     * together read this many bytes at once, or RUNNER_READ_BYTES each. */
+    RUNNER_READ_BYTES_ALL = 4 << 20,
+    RUNNER_READ_BYTES_MIN = 16 << 10, /* smallest size of a read, used if a task has many inputs */
+    /* about how many bytes are read ahead for all inputs of a task */
+    RUNNER_INPUT_BYTES = 4 << 20,
+    RUNNER_CHUNKS = 2,     /* how many chunks are read ahead for one input */
+    RUNNER_RETRY_MS = 100, /* delay after the first MR_RETRY; each further MR_RETRY doubles it */
+    RUNNER_RETRY_MAX_MS = 30000,
+    RUNNER_FULL_MS = 1000, /* delay before the next commit when the disk is full */
+    /* Delete the start of a changelog when it has this many records that are no longer needed. */
+    RUNNER_TRIM_RECORDS = 10000,
+};
+
+struct runner_input {
+    struct runner *runner;
+    struct log *log;
+    struct log_waiter waiter;
+    struct log_read read;
+    bool reading;
+    int64_t next_offset; /* the offset at which the next read starts */
+    /* A bounded run does not read from this offset on. INT64_MAX: the end is not known yet, or the
+     * run is not bounded. */
+    int64_t stop_at;
+    struct runner_chunk {
+        struct buffer *buffer;
+        int64_t end_offset;
+        struct aborted_batches aborted;
+    } chunks[RUNNER_CHUNKS]; /* read, but not yet passed to the task */
+    size_t chunk_count;
+    struct writers *writers; /* of an internal topic; otherwise NULL */
+    int64_t submitted;       /* position in the last write batch that log_commit accepted */
+    int64_t committed;       /* position in the last durable write batch */
+};
+
+struct runner {
+    struct processor *processor;
+    struct processors *owner;
+    int32_t index;
+    enum runner_state state;            /* changed only by runner_move */
+    enum commit_state commit;           /* changed only by runner_move_commit */
+    bool stopping;                      /* runner_stop was called */
+    char reason[PROCESSORS_ERROR_SIZE]; /* why it has failed, or starts again */
+    struct task *task;
+    struct runner_input *inputs; /* in the order of task->inputs */
+    size_t input_count;
+
+    struct work_job job;
+    enum task_job job_kind; /* of the running job, or of the last one */
+    bool job_running;
+    struct watch watch;
+
+    /* something has changed since the last step began, so a new step may have work */
+    bool step_needed;
+    bool converts;  /* see conversions.h */
+    bool converted; /* the checkpoint in `writes` does not need the old rows any more */
+    struct restarts restarts;
+    struct task_place failed_at; /* the record at which the plugin failed last; offset -1: none */
+    struct task_skip *skips;     /* the task's skips; the runner owns their reasons */
+    size_t skip_count;
+    struct write_batch writes;
+    /* The last watermark message in the internal topics that the task writes (runner_announce.c),
+     * and the one in `writes`. */
+    struct runner_announced {
+        bool made, idle;
+        int64_t time, at_ns;
+    } announced, announcing;
+    struct out watermark_message; /* the control batch in `writes` */
+    struct out saved_writers;     /* see runner_writers.c */
+    struct list queries;          /* struct processors_query */
+    struct task_query query;      /* the one that the task runs */
+    int64_t timer_at_ns;
+    struct timer timer;    /* for retries, commits and idle inputs */
+    int64_t not_before_ns; /* earliest start of the next step (retry, commit interval, pause) */
+    int64_t retry_ms;
+    int64_t pause_ms; /* see runner_pause.c */
+    struct activity activity;
+
+    size_t restoring; /* index of the store that is being restored */
+    struct log *restore_log;
+    struct log_read restore_read;
+    bool restore_reading;
+    struct buffer *restore_chunk; /* read, but not yet passed to the task; or NULL */
+    int64_t restore_next, restore_end;
+    struct list restore_link; /* in a list of the worker */
+    bool restore_hurries;     /* the list is worker.restoring_first */
+
+    uint64_t write_batches;
+    int64_t last_commit_ms;
+    /* Counters and watermark after the last write batch that log_commit accepted (submitted_...),
+     * and after the last durable write batch (committed_...). */
+    struct task_counters submitted_counters, committed_counters;
+    int64_t submitted_watermark, committed_watermark;
+    struct processors_metric metrics[TASK_METRICS_MAX]; /* the task owns the names */
+    size_t metric_count;
+};
+
+/* ---- for the processor that owns the runner -------------------------------------------------- */
+
+/* Create a runner and its task, which continues from its checkpoint. If the task can't do so, the
+ * runner is FAILED. */
+struct runner *runner_create(struct processor *processor, int32_t index);
+/* Restore the state, then start to process records. */
+void runner_start(struct runner *runner);
+/* Commit what the task has done, then stop. Calls processor_runner_stopped, during this
+ * call or later. */
+void runner_stop(struct runner *runner);
+/* Retry the commit if storage has refused it with -EAGAIN. */
+void runner_space_available(struct runner *runner);
+/* Skip the record at which the plugin failed, copy it to the dead-letter topic, and start again. If
+ * the runner has not failed at a record, nothing changes and the result is false. */
+bool runner_skip_failed(struct runner *runner);
+/* Free a runner. If it has not stopped, its uncommitted work is lost, as in a
+ * crash. Accepts NULL. */
+void runner_free(struct runner *runner);
+/* Read a task's checkpoint. If the task has none, *ret is an empty checkpoint. Returns the errors
+ * of task_checkpoint_read. */
+int runner_read_checkpoint(
+    const struct processor *processor, int32_t index, struct task_checkpoint *ret) MUST_CHECK;
+/* Return "name/index", the key of the task's checkpoint. The caller frees it with mem_free. */
+char *runner_key(const struct processor *processor, int32_t index);
 
 /* ---- runner.c -------------------------------------------------------------------------------- */
 
-/* Read more, and submit a step if one is needed and possible. Call this after every change. */
+/* If the runner is RUNNING: read more, and submit a step if one is needed and possible. */
 void runner_continue(struct runner *runner);
-/* Continue to stop the runner, unless it must wait for a job or a commit: commit the sealed write
- * batch, then let the worker destroy the plugin's instance. */
-void runner_continue_stop(struct runner *runner);
+/* Make the move for which the runner has waited until its job, its commit or its timer has ended,
+ * and check its invariants. Call this last after each of these events. */
+void runner_advance(struct runner *runner);
 /* Return the monotonic time. */
 int64_t runner_now_ns(const struct runner *runner);
 /* Set the timer, unless it is already set to an earlier time. Whenever it fires, the runner checks
@@ -21,10 +150,8 @@ int64_t runner_now_ns(const struct runner *runner);
 void runner_set_timer(struct runner *runner, int64_t at_ns);
 /* Cancel all reads, the waits for new records, and the timer. */
 void runner_cancel_reads(struct runner *runner);
-/* Stop to process records, and keep the reason. Does nothing if the runner has failed already. */
+/* Stop processing records, and keep the reason. Does nothing in a state that can't fail. */
 void runner_fail(struct runner *runner, const char *format, ...) PRINTF_LIKE(2, 3);
-/* If the task has finished and everything is committed, let the runner be FINISHED. */
-void runner_check_finished(struct runner *runner);
 /* Let the worker run a job of the task. */
 void runner_submit(struct runner *runner, enum task_job kind);
 
@@ -73,8 +200,8 @@ void runner_trim_inputs(struct runner *runner);
 
 /* Add a watermark message to `writes`, if it is due. */
 void runner_add_watermark(struct runner *runner);
-/* Commit a watermark message if it is due and no step will follow soon, or set the timer for it. No job may
- * be running. */
+/* Commit a watermark message if it is due and no step will follow soon, or set the timer for it.
+ * No job may be running. */
 void runner_update_watermark(struct runner *runner, int64_t now);
 
 /* ---- runner_pause.c -------------------------------------------------------------------------- */
@@ -84,18 +211,20 @@ void runner_pause(struct runner *runner, int64_t now);
 
 /* ---- runner_commit.c ------------------------------------------------------------------------- */
 
+/* Commit the write batch that a step has sealed, or queue it behind the one in flight. */
+void runner_commit_sealed(struct runner *runner);
+/* Try again to commit the sealed write batch, if storage has refused it. */
+void runner_retry_commit(struct runner *runner);
+/* Forget the sealed write batch, if there is one. After a restart, its records are processed
+ * again. */
+void runner_drop_sealed(struct runner *runner);
 /* Continue after a write batch has become durable. */
 void runner_committed(struct runner *runner);
-
-/* Commit the sealed write batch, unless the previous one is still in flight. */
-void runner_commit(struct runner *runner);
 
 /* ---- runner_restore.c ------------------------------------------------------------------------ */
 
 /* Start to read the changelogs. */
 void runner_start_restore(struct runner *runner);
-/* Read the next chunk of a changelog, continue with the next store, or start to process records. */
-void runner_continue_restore(struct runner *runner);
 /* Restore the state before that of other runners, because there are records to process. */
 void runner_hurry_restore(struct runner *runner);
 /* Called when a job TASK_RESTORE has ended, whatever its result is. */
@@ -118,9 +247,7 @@ void runner_close_task(struct runner *runner);
 /* Handle TASK_LOST: restart the runner, and skip a record that has killed the worker process too
  * often. */
 void runner_lost(struct runner *runner);
-/* Start again from the last checkpoint, after `delay_ms`. */
-void runner_restart(struct runner *runner, int64_t delay_ms);
-/* Continue a restart after a job, a commit or a timer that it waited for. */
+/* Continue a runner that is RESTARTING or in BACKOFF, unless it must still wait. */
 void runner_continue_restart(struct runner *runner);
 /* Remove the skips of records that the task has passed. No job may be running. */
 void runner_forget_skips(struct runner *runner);

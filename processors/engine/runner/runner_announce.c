@@ -65,7 +65,6 @@ static void message_done(struct write_batch *writes)
 {
     struct runner *runner = container_of(writes, struct runner, writes);
     write_batch_done(writes);
-    runner->in_flight = false;
     runner_committed(runner);
 }
 
@@ -81,7 +80,7 @@ static void commit_message(
         return;
     }
     runner->announced = runner->announcing;
-    runner->in_flight = true;
+    runner_move_commit(runner, COMMIT_IN_FLIGHT);
 }
 
 void runner_update_watermark(struct runner *runner, int64_t now)
@@ -95,7 +94,7 @@ void runner_update_watermark(struct runner *runner, int64_t now)
     /* The readers must wait for this task again as soon as it has something to do. */
     bool wakes = runner->announced.idle && !message.idle;
     bool is_due = wakes || !runner->announced.made || (!runner->step_needed && now >= next_ns);
-    if (is_new(runner, &message) && is_due && !runner->in_flight)
+    if (is_new(runner, &message) && is_due && runner->commit == COMMIT_IDLE)
         commit_message(runner, &message, now);
     else if (is_new(runner, &message) && !runner->step_needed)
         runner_set_timer(runner, next_ns > now ? next_ns : now + ANNOUNCE_MS * CLOCK_NS_PER_MS);

@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "processors/engine/runner/conversions.h"
-#include "processors/engine/runner/globals.h"
 #include "processors/engine/runner/runner.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
@@ -14,7 +13,6 @@ static void runner_write_batch_done(struct write_batch *writes)
 {
     struct runner *runner = container_of(writes, struct runner, writes);
     write_batch_done(writes);
-    runner->in_flight = false;
     restarts_progress(&runner->restarts);
     runner->write_batches++;
     runner->last_commit_ms = clock_wall_ms(runner->owner->platform->clock);
@@ -24,17 +22,6 @@ static void runner_write_batch_done(struct write_batch *writes)
         runner->inputs[i].committed = runner->inputs[i].submitted;
     conversions_committed(runner);
     runner_committed(runner);
-}
-
-void runner_committed(struct runner *runner)
-{
-    if (runner->sealed)
-        runner_commit(runner);
-    runner_check_finished(runner);
-    if (runner->stopping)
-        runner_continue_stop(runner);
-    else if (runner->state == RUNNER_RESTARTING)
-        runner_continue_restart(runner);
 }
 
 /* Delete the start of each changelog that is no longer needed to restore the state. */
@@ -109,8 +96,7 @@ static bool runner_build_write_batch(struct runner *runner)
 static void runner_commit_accepted(struct runner *runner)
 {
     const struct task *task = runner->task;
-    runner->sealed = runner->waits_for_space = runner->disk_full_logged = false;
-    runner->in_flight = true;
+    runner_move_commit(runner, COMMIT_IN_FLIGHT);
     runner->announced = runner->announcing;
     runner->submitted_counters = task->counters;
     runner->submitted_watermark = task->watermark;
@@ -126,40 +112,26 @@ static void runner_commit_refused(struct runner *runner, int status)
 {
     write_batch_done(&runner->writes);
     if (status == -EAGAIN) {
-        runner->waits_for_space = true;
+        runner_move_commit(runner, COMMIT_RING_FULL);
     } else if (status == -ENOSPC && !runner->stopping) {
-        if (!runner->disk_full_logged)
+        if (runner->commit != COMMIT_DISK_FULL)
             platform_log(runner->owner->platform, LOG_WARNING,
                 "processor '%s' can't commit because %s; it tries again every second",
                 runner->processor->name, storage_error_text(runner->owner->storage, status));
-        runner->disk_full_logged = true;
+        runner_move_commit(runner, COMMIT_DISK_FULL);
         runner_set_timer(runner, runner_now_ns(runner) + RUNNER_FULL_MS * CLOCK_NS_PER_MS);
     } else if (status == -ENOSPC || status == -ESHUTDOWN || status == -EIO) {
-        /* drop the write batch; after a restart its records are processed again */
-        runner->sealed = runner->finished = false;
+        runner_drop_sealed(runner);
+        if (runner->state == RUNNER_FINISHING)
+            runner_move(runner, RUNNER_RUNNING);
     } else {
         runner_fail(runner, "can't commit its outputs: %s", c_strerror(-status));
     }
 }
 
-/* Continue after a step of a runner that reads global tables. Nothing is committed: after a
- * restart, the tables are read again. */
-static void runner_keep_globals(struct runner *runner)
+static void runner_commit(struct runner *runner)
 {
-    runner->sealed = false;
-    if (runner->task->more)
-        runner->step_needed = true;
-    globals_advanced(runner);
-    runner_continue(runner);
-}
-
-void runner_commit(struct runner *runner)
-{
-    if (runner->index == TASK_GLOBAL) {
-        runner_keep_globals(runner);
-        return;
-    }
-    if (runner->in_flight || runner->state != RUNNER_RUNNING || !runner_build_write_batch(runner))
+    if (!runner_build_write_batch(runner))
         return;
     int status = log_commit(runner->owner->storage, &runner->writes);
     if (status)
@@ -168,13 +140,38 @@ void runner_commit(struct runner *runner)
         runner_commit_accepted(runner);
 }
 
+void runner_commit_sealed(struct runner *runner)
+{
+    runner_move_commit(runner, runner->commit == COMMIT_IDLE ? COMMIT_SEALED : COMMIT_QUEUED);
+    if (runner->commit == COMMIT_SEALED)
+        runner_commit(runner);
+}
+
+void runner_committed(struct runner *runner)
+{
+    runner_move_commit(runner, runner->commit == COMMIT_QUEUED ? COMMIT_SEALED : COMMIT_IDLE);
+    if (runner->commit == COMMIT_SEALED)
+        runner_commit(runner);
+    runner_advance(runner);
+}
+
+void runner_retry_commit(struct runner *runner)
+{
+    if (runner->commit == COMMIT_RING_FULL || runner->commit == COMMIT_DISK_FULL)
+        runner_commit(runner);
+}
+
+void runner_drop_sealed(struct runner *runner)
+{
+    if (commit_has_sealed(runner->commit))
+        runner_move_commit(
+            runner, runner->commit == COMMIT_QUEUED ? COMMIT_IN_FLIGHT : COMMIT_IDLE);
+}
+
 void runner_space_available(struct runner *runner)
 {
-    if (!runner->waits_for_space)
+    if (runner->commit != COMMIT_RING_FULL)
         return;
-    runner->waits_for_space = false;
-    if (runner->sealed)
-        runner_commit(runner);
-    if (runner->stopping)
-        runner_continue_stop(runner);
+    runner_commit(runner);
+    runner_advance(runner);
 }

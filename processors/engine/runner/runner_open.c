@@ -119,7 +119,6 @@ int runner_read_checkpoint(
 
 void runner_open_task(struct runner *runner)
 {
-    runner->state = RUNNER_RESTORING;
     runner->announced = (struct runner_announced){ .time = TASK_NO_TIME };
     runner->saved_writers.len = 0;
     runner->task = task_create(&runner->processor->settings, runner->index);
@@ -135,7 +134,7 @@ void runner_open_task(struct runner *runner)
     runner_add_inputs(runner, &checkpoint);
     runner_restore_writers(runner);
     runner_find_changelogs(runner, &checkpoint);
-    if (runner->state == RUNNER_RESTORING && task_apply_checkpoint(runner->task, &checkpoint))
+    if (runner->state == RUNNER_STARTING && task_apply_checkpoint(runner->task, &checkpoint))
         runner_fail(runner, "%s", runner->task->reason);
     conversions_begin(runner);
     runner->committed_counters = runner->task->counters;

@@ -61,29 +61,26 @@ void runner_free_skips(struct runner *runner)
 
 void runner_continue_restart(struct runner *runner)
 {
-    if (runner->state != RUNNER_RESTARTING || runner->stopping || runner->job_running ||
-        runner->in_flight)
-        return;
-    if (!runner->ended) {
-        runner_submit(runner, TASK_END);
+    if (runner->state == RUNNER_RESTARTING) {
+        if (!runner->job_running && runner->commit == COMMIT_IDLE)
+            runner_submit(runner, TASK_END);
     } else if (runner_now_ns(runner) < runner->not_before_ns) {
         runner_set_timer(runner, runner->not_before_ns);
     } else {
         runner_close_task(runner);
+        runner_move(runner, RUNNER_STARTING);
         runner_open_task(runner);
         runner_start(runner);
     }
 }
 
-void runner_restart(struct runner *runner, int64_t delay_ms)
+/* Start again from the last checkpoint, after `delay_ms`. Call runner_advance next. */
+static void runner_restart(struct runner *runner, int64_t delay_ms)
 {
     runner_cancel_reads(runner);
-    runner->state = RUNNER_RESTARTING;
-    runner_restore_others(runner);
-    runner->ended = runner->sealed = runner->finished = runner->waits_for_space = false;
+    runner_move(runner, RUNNER_RESTARTING);
     runner->retry_ms = 0;
     runner->not_before_ns = runner_now_ns(runner) + delay_ms * CLOCK_NS_PER_MS;
-    runner_continue_restart(runner);
 }
 
 void runner_lost(struct runner *runner)
@@ -117,5 +114,6 @@ bool runner_skip_failed(struct runner *runner)
     mem_free(reason);
     runner->failed_at.offset = -1;
     runner_restart(runner, 0);
+    runner_advance(runner);
     return true;
 }

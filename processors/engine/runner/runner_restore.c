@@ -11,7 +11,7 @@
 #include "processors/engine/runner/globals.h"
 #include "processors/engine/runner/runner.h"
 
-static struct worker *worker_of(const struct runner *runner)
+static struct processor_worker *worker_of(const struct runner *runner)
 {
     return processor_worker(runner->processor, runner->task);
 }
@@ -72,7 +72,7 @@ static void read_chunk(struct runner *runner)
 /* ---- turns ----------------------------------------------------------------------------------- */
 
 /* Let the worker restore the waiting chunk of the first runner that has one. */
-static bool submit_first(struct worker *worker, const struct list *runners)
+static bool submit_first(struct processor_worker *worker, const struct list *runners)
 {
     list_foreach (node, runners) {
         struct runner *runner = list_entry(node, struct runner, restore_link);
@@ -95,14 +95,9 @@ static bool submit_first(struct worker *worker, const struct list *runners)
 
 void runner_restore_others(const struct runner *runner)
 {
-    struct worker *worker = worker_of(runner);
+    struct processor_worker *worker = worker_of(runner);
     if (!worker->restorer && !submit_first(worker, &worker->restoring_first))
         (void)submit_first(worker, &worker->restoring);
-}
-
-void runner_restore_job_done(struct runner *runner)
-{
-    worker_of(runner)->restorer = NULL;
 }
 
 void runner_hurry_restore(struct runner *runner)
@@ -153,15 +148,14 @@ static bool find_next_store(struct runner *runner)
 static void run(struct runner *runner)
 {
     list_remove(&runner->restore_link);
-    runner->state = RUNNER_RUNNING;
+    runner_move(runner, RUNNER_RUNNING);
     runner->step_needed = true;
     runner_continue(runner);
 }
 
-void runner_continue_restore(struct runner *runner)
+/* Read the next chunk of a changelog, continue with the next store, or start to process records. */
+static void continue_restore(struct runner *runner)
 {
-    if (runner->stopping)
-        return;
     bool read_all = !runner->restore_chunk && !runner->restore_reading &&
                     runner->restore_next >= runner->restore_end;
     if (read_all) {
@@ -171,12 +165,26 @@ void runner_continue_restore(struct runner *runner)
     }
     if (runner->state == RUNNER_RESTORING)
         read_chunk(runner);
+}
+
+void runner_restore_job_done(struct runner *runner)
+{
+    worker_of(runner)->restorer = NULL;
+    if (runner->state == RUNNER_RESTORING) { /* it may have failed during the job */
+        if (runner->task->status == TASK_LOST)
+            runner_lost(runner);
+        else if (runner->task->status == TASK_FAILED)
+            runner_fail(runner, "%s", runner->task->reason);
+        else if (!runner->stopping)
+            continue_restore(runner);
+    }
     runner_restore_others(runner);
 }
 
 void runner_start_restore(struct runner *runner)
 {
-    struct worker *worker = worker_of(runner);
+    struct processor_worker *worker = worker_of(runner);
+    runner_move(runner, RUNNER_RESTORING);
     runner->restore_hurries = false;
     for (size_t i = 0; i < runner->input_count; i++) {
         const struct runner_input *input = &runner->inputs[i];
@@ -189,11 +197,12 @@ void runner_start_restore(struct runner *runner)
     }
     list_append(runner->restore_hurries ? &worker->restoring_first : &worker->restoring,
         &runner->restore_link);
-    runner_continue_restore(runner);
+    continue_restore(runner);
+    runner_restore_others(runner);
 }
 
 void runner_start(struct runner *runner)
 {
-    if (runner->state == RUNNER_RESTORING && !globals_delay(runner))
+    if (runner->state == RUNNER_STARTING && !globals_delay(runner))
         runner_start_restore(runner);
 }

@@ -133,8 +133,7 @@ static void wake_stopped_writers(const struct runner_input *input)
         processor = processor ? processor : find_writer(input);
         const struct runner *runner =
             processor && i < processor->runner_count ? processor->runners[i] : NULL;
-        writers->all[i].idle =
-            runner && (runner->state == RUNNER_RUNNING || runner->state == RUNNER_FINISHED);
+        writers->all[i].idle = runner && runner_is_restored(runner->state);
     }
 }
 

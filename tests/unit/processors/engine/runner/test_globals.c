@@ -11,6 +11,8 @@ enum { PARTITIONS = 3, ORDERS = 0, CUSTOMERS = 1 };
 static int look_up(mr_task *t, mr_batch *b)
 {
     for (const mr_rec *r; (r = mr_next(b));) {
+        if (r->value.n && r->value.p[0] == '!')
+            return t->h->fail(t, MR_FATAL, "a bang");
         mr_buf customer = mr_get(t, 0, r->value);
         mr_emit(t, 0, r->key, customer.p ? customer : mr_bytes("unknown", 7));
     }
@@ -52,7 +54,7 @@ static void expect_found(struct engine *engine, const char *const *expected)
     mem_free(text);
 }
 
-static void begin(struct engine *engine)
+static void fill_topics(struct engine *engine)
 {
     builtins[0] = lookup_module();
     engine_begin(engine, 1, builtins);
@@ -65,6 +67,11 @@ static void begin(struct engine *engine)
         static const char *const keys[] = { "o0", "o1", "o2" };
         produce_one(engine, "orders", p, keys[p], p == 1 ? "c2" : "c1");
     }
+}
+
+static void begin(struct engine *engine)
+{
+    fill_topics(engine);
     cr_assert_eq(engine_load(engine, "builtin:lookup", NULL, NULL, NULL), 0);
     engine_settle(engine, "lookup");
 }
@@ -107,6 +114,30 @@ TEST(globals, stop_the_processor_if_their_topic_is_deleted)
     cr_assert_str_eq(engine_info(engine, "lookup").state, "FAILED");
     cr_assert(strstr(engine_info(engine, "lookup").error, "topic 'customers' was deleted"));
     cr_assert_eq(engine_unload(engine, "lookup", true, NULL), 0);
+    engine_end(engine);
+    mem_free(engine);
+}
+
+static void run_done(struct processors_load *load, int status)
+{
+}
+
+TEST(globals, serve_a_bounded_run_also_after_a_task_has_started_again)
+{
+    char error[PROCESSORS_ERROR_SIZE];
+    struct engine *engine = mem_alloc(sizeof(*engine));
+    fill_topics(engine);
+    produce_one(engine, "orders", 0, "o3", "!");
+    produce_one(engine, "orders", 0, "o4", "c2");
+    engine_pass(engine, 100);
+    struct processors_load run = { .file = "builtin:lookup", .until_end = true, .done = run_done };
+    processors_load(engine->processors, &run);
+    engine_pass(engine, 1000);
+    cr_assert_str_eq(engine_info(engine, "lookup").state, "FAILED");
+    cr_assert_eq(processors_skip(engine->processors, "lookup", error, sizeof(error)), 1);
+    engine_pass(engine, 1000);
+    cr_assert_str_eq(engine_info(engine, "lookup").state, "FINISHED");
+    expect_found(engine, (const char *const[]){ "o0=Ann", "o1=Bob", "o2=Ann", "o4=Bob", NULL });
     engine_end(engine);
     mem_free(engine);
 }

@@ -184,3 +184,32 @@ TEST(queries, end_when_the_processor_stops)
     cr_assert_eq(answers[3].status, -ESHUTDOWN);
     end(engine);
 }
+
+static void run_done(struct processors_load *load, int status)
+{
+    cr_assert_eq(status, 0, "%s", load->error);
+}
+
+TEST(queries, that_arrive_together_after_a_bounded_run_are_all_answered)
+{
+    struct engine *engine = begin();
+    struct answer answers[3] = { 0 };
+    produce_keys(engine);
+    cr_assert_eq(engine_unload(engine, "tally", true, NULL), 0);
+    struct processors_load run = { .file = "builtin:tally", .until_end = true, .done = run_done };
+    processors_load(engine->processors, &run);
+    engine_pass(engine, 1000);
+    cr_assert_str_eq(engine_info(engine, "tally").state, "FINISHED");
+    for (size_t i = 0; i < ARRAY_COUNT(answers); i++) {
+        answers[i].query = (struct processors_query){
+            .name = "tally", .store = "counts", .time = READ_ALL_TIMES, .done = query_done
+        };
+        processors_query(engine->processors, &answers[i].query);
+    }
+    engine_pass(engine, 1000);
+    for (size_t i = 0; i < ARRAY_COUNT(answers); i++) {
+        cr_assert(answers[i].calls == 1 && answers[i].status == 0, "query %zu", i);
+        out_done(&answers[i].query.rows);
+    }
+    end(engine);
+}
