@@ -1,5 +1,4 @@
 jansson_dep = dependency('jansson')
-http_parser_dep = cc.find_library('http_parser')
 openssl_dep = dependency('openssl', version: '>=3.0')
 broker_sources = files(
   'authentication/credentials.c',
@@ -194,17 +193,17 @@ install_headers('include/millrace/millrace.h', subdir: 'millrace')
 broker_includes = [root_include, include_directories('include', '../processors/include')]
 broker_lib = static_library('broker', broker_sources, c_args: coverage_args,
   include_directories: broker_includes,
-  dependencies: [processors_dep, uv_dep, xxhash_dep, jansson_dep, http_parser_dep, pcre2_dep, openssl_dep])
+  dependencies: [processors_dep, uv_dep, xxhash_dep, jansson_dep, http_dep, pcre2_dep, openssl_dep])
 broker_dep = declare_dependency(link_with: broker_lib,
-  dependencies: [processors_dep, uv_dep, jansson_dep, http_parser_dep, pcre2_dep, openssl_dep],
+  dependencies: [processors_dep, uv_dep, jansson_dep, http_dep, pcre2_dep, openssl_dep],
   include_directories: root_include)
 
 # libmillrace, the broker for other programs: see library/README.md.
 exports = meson.current_source_dir() / 'library/exports.map'
-millrace_parts = [broker_lib, processors_lib, sql_lib, remote_lib, storage_lib, protocol_lib]
+millrace_parts = [broker_lib, processors_lib, sql_lib, remote_lib, storage_lib, http_lib, protocol_lib]
 millrace_library = shared_library('millrace', link_whole: millrace_parts, link_depends: exports,
   link_args: ['-Wl,--version-script=' + exports, '-Wl,-z,nodelete'], version: '0.1.0', soversion: '0',
-  dependencies: [uv_dep, uring_dep, xxhash_dep, threads_dep, jansson_dep, http_parser_dep, pcre2_dep, sqlite_dep,
+  dependencies: [uv_dep, uring_dep, xxhash_dep, threads_dep, jansson_dep, pcre2_dep, sqlite_dep,
     openssl_dep, math_dep, seccomp_dep, dl_dep, codec_deps],
   install: true)
 millrace_archive = custom_target('libmillrace.a', output: 'libmillrace.a', input: millrace_parts,
@@ -213,7 +212,7 @@ millrace_archive = custom_target('libmillrace.a', output: 'libmillrace.a', input
 # The names of libraries, not their dependencies: those would require the packages of their headers for each program.
 import('pkgconfig').generate(millrace_library, name: 'millrace', version: meson.project_version(),
   description: 'A Kafka-compatible broker inside a program',
-  libraries_private: ['-luv', '-luring', '-lxxhash', '-ljansson', '-lhttp_parser', '-lpcre2-8', '-lsqlite3', '-lm',
-    '-lssl', '-lcrypto', '-lseccomp', '-lz', '-lsnappy', '-llz4', '-lzstd', '-ldl', '-pthread'])
+  libraries_private: ['-luv', '-luring', '-lxxhash', '-ljansson', '-lpcre2-8', '-lsqlite3', '-lm',
+    '-lssl', '-lcrypto', '-lseccomp', '-lz', '-lsnappy', '-llz4', '-lzstd', '-ldl', '-pthread'] + llhttp_link_args)
 meson.override_dependency('millrace', declare_dependency(link_with: millrace_library,
   include_directories: include_directories('include', '../processors/include')))

@@ -60,3 +60,4 @@ protocol_lib = static_library('protocol', protocol_sources, messages, crc32c_tab
   include_directories: root_include, dependencies: codec_deps, c_args: coverage_args)
 protocol_dep = declare_dependency(link_with: protocol_lib, include_directories: root_include,
   sources: messages[0])
+subdir('http')

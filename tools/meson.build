@@ -4,9 +4,6 @@ jansson_dep = dependency('jansson')
 rdkafka_dep = dependency('rdkafka', version: '>=2.0', include_type: 'system')
 edit_dep = dependency('libedit')
 
-# Debian's libhttp-parser-dev brings no pkg-config file.
-http_parser_dep = cc.find_library('http_parser', has_headers: 'http_parser.h')
-
 # What `millrace process new` writes is part of the program.
 template_files = {
   'NAME.c': 'template/processor.c',
@@ -30,14 +27,14 @@ tools_lib = static_library('tools', 'cli/character.c', 'cli/client_program.c', '
   'commands/process/process_run.c', 'commands/process/process_show.c', 'commands/process/template.c',
   'commands/top/top_figures.c', 'commands/top/top_screen.c', 'link/link.c', 'link/link_request.c',
   embedded,
-  dependencies: [protocol_dep, jansson_dep, http_parser_dep], include_directories: root_include)
+  dependencies: [protocol_dep, jansson_dep, http_dep], include_directories: root_include)
 tools_dep = declare_dependency(link_with: tools_lib,
-  dependencies: [protocol_dep, jansson_dep, http_parser_dep])
+  dependencies: [protocol_dep, jansson_dep, http_dep])
 
 # What the client commands do without librdkafka, so that unit tests can do without it too.
 tools_text_lib = static_library('tools_text', 'bench/latency.c', 'cli/input.c', 'cli/line.c', 'cli/record.c',
   'cli/record_format.c', 'cli/text.c', 'console/guard.c', 'console/history.c', 'console/routes/position.c',
-  'console/routes/post_body.c', 'console/routes/value.c', 'http/url.c', 'mirror/copy_map.c',
+  'console/routes/post_body.c', 'console/routes/value.c', 'mirror/copy_map.c',
   dependencies: [protocol_dep, jansson_dep])
 tools_text_dep = declare_dependency(link_with: tools_text_lib, dependencies: [tools_dep])
 

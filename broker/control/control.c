@@ -16,11 +16,12 @@
 #include "broker/config/json_text.h"
 #include "broker/request/client_log.h"
 #include "protocol/base/mem.h"
+#include "protocol/http/url.h"
 #include "protocol/text/c_locale.h"
 #include "protocol/text/url_passwords.h"
 
 enum {
-    PATH_MAX_LEN = 2048,
+    URL_MAX = 2047,
     JSON_DEPTH_FLAGS = JSON_REJECT_DUPLICATES,
     LOGGED_MAX = 600, /* bytes of a response in the log */
 };
@@ -28,7 +29,7 @@ enum {
 struct client {
     struct http_connection http;
     struct control_request request;
-    char path[PATH_MAX_LEN];
+    char *path;
     json_t *json;
     uid_t user; /* of the process that has connected */
 };
@@ -37,7 +38,9 @@ struct client {
 
 static void client_done(struct http_connection *http)
 {
-    json_decref(container_of(http, struct client, http)->json);
+    struct client *client = container_of(http, struct client, http);
+    json_decref(client->json);
+    mem_free(client->path);
 }
 
 /* Log a change. The response names what has changed, and has no secrets. */
@@ -59,7 +62,7 @@ static void client_respond(struct client *client, int status, json_t *response)
 {
     struct out body = { 0 };
     json_text_write(&body, response);
-    if (status < HTTP_STATUS_MULTIPLE_CHOICES)
+    if (status < 300)
         log_change(client, &body);
     out_bytes(&body, "\n", 1);
     json_decref(response);
@@ -103,34 +106,6 @@ json_t *control_error(const char *format, ...)
 
 /* ---- request ---- */
 
-/* Copy the path of the URL to client->path, without the query and with %XX decoded. Returns -EINVAL
- * if the URL is malformed or too long. */
-static int decode_path(struct client *client)
-{
-    const struct out *url = &client->http.url;
-    size_t len = 0;
-    if (url->len >= sizeof(client->path))
-        return -EINVAL;
-    for (size_t i = 0; i < url->len; i++) {
-        char c = (char)url->data[i];
-        if (c == '?')
-            break;
-        if (c == '%') {
-            int high = i + 2 < url->len ? hex_value((char)url->data[i + 1]) : -1;
-            int low = i + 2 < url->len ? hex_value((char)url->data[i + 2]) : -1;
-            if (high < 0 || low < 0)
-                return -EINVAL;
-            c = (char)(high << 4 | low);
-            i += 2;
-        }
-        if (c == 0)
-            return -EINVAL;
-        client->path[len++] = c;
-    }
-    client->path[len] = 0;
-    return 0;
-}
-
 /* Return the user id of the process at the other end, or -1 if it is not known. */
 static uid_t find_user(const struct client *client)
 {
@@ -147,13 +122,14 @@ static void client_handle(struct http_connection *http)
 {
     struct client *client = container_of(http, struct client, http);
     json_error_t problem;
-    if (decode_path(client)) {
+    const struct out *url = &http->request.target, *body = &http->request.body;
+    client->path = url->len > URL_MAX ? NULL : url_path(bytes_of(url->data, url->len));
+    if (!client->path) {
         client_respond(client, 400, control_error("the path is malformed"));
         return;
     }
-    if (http->body.len > 0) {
-        client->json =
-            json_text_read(bytes_of(http->body.data, http->body.len), JSON_DEPTH_FLAGS, &problem);
+    if (body->len > 0) {
+        client->json = json_text_read(bytes_of(body->data, body->len), JSON_DEPTH_FLAGS, &problem);
         if (!client->json) {
             client_respond(client, 400,
                 control_error("the body is not JSON: %s (line %d)", problem.text, problem.line));
@@ -161,10 +137,9 @@ static void client_handle(struct http_connection *http)
         }
     }
     client->user = find_user(client);
-    out_bytes(&http->url, "", 1);
-    const char *query = strchr((const char *)http->url.data, '?');
+    const char *query = strchr((const char *)url->data, '?');
     client->request = (struct control_request){
-        .method = http_method_str((enum http_method)http->parser.method),
+        .method = http->request.method,
         .path = client->path,
         .query = query ? query + 1 : "",
         .body = client->json,

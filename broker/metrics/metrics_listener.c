@@ -25,8 +25,9 @@ static void send_metrics(struct http_connection *client)
     const struct metrics_listener *listener =
         container_of(client->server, struct metrics_listener, http);
     struct metrics_text text = { 0 };
-    out_bytes(&client->accept, "", 1);
-    text.open_metrics = c_strcasestr((const char *)client->accept.data, open_metrics) != NULL;
+    const char *accept = NULL;
+    while ((accept = http_header(&client->request, "Accept", accept)))
+        text.open_metrics |= c_strcasestr(accept, open_metrics) != NULL;
     struct metrics_sink sink = metrics_text_sink(&text);
     metrics_collect(&listener->source, &sink);
     metrics_text_end(&text);
@@ -38,11 +39,10 @@ static void send_metrics(struct http_connection *client)
 
 static void handle(struct http_connection *client)
 {
-    const uint8_t *query = memchr(client->url.data, '?', client->url.len);
-    size_t len = query ? (size_t)(query - client->url.data) : client->url.len;
-    if (!bytes_equal_text(bytes_of(client->url.data, len), "/metrics"))
+    const char *target = (const char *)client->request.target.data;
+    if (!bytes_equal_text(bytes_of(target, strcspn(target, "?")), "/metrics"))
         respond_text(client, 404, "The metrics are at /metrics.");
-    else if (client->parser.method != HTTP_GET)
+    else if (strcmp(client->request.method, "GET") != 0)
         respond_text(client, 405, "Use GET.");
     else
         send_metrics(client);

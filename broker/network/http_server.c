@@ -6,10 +6,12 @@
  */
 #include "broker/network/http_server.h"
 
+#include <errno.h>
+
 #include "broker/network/watch.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/scope.h"
-#include "protocol/text/c_locale.h"
+#include "protocol/http/response.h"
 
 enum { READ_SIZE = 16 * 1024 };
 
@@ -22,9 +24,7 @@ static void client_free(struct http_connection *client)
     server->client_count--;
     if (server->service->done)
         server->service->done(client);
-    out_done(&client->url);
-    out_done(&client->accept);
-    out_done(&client->body);
+    http_message_done(&client->request);
     out_done(&client->response_head);
     out_done(&client->response_body);
     mem_free(client);
@@ -70,21 +70,6 @@ static void client_set_timeout(struct http_connection *client)
 
 /* ---- response ---- */
 
-static const char *status_text(int status)
-{
-    switch (status) {
-    case 200: return "OK";
-    case 201: return "Created";
-    case 400: return "Bad Request";
-    case 404: return "Not Found";
-    case 405: return "Method Not Allowed";
-    case 409: return "Conflict";
-    case 413: return "Payload Too Large";
-    case 503: return "Service Unavailable";
-    default: return "Internal Server Error";
-    }
-}
-
 static void client_written(uv_write_t *write, int status)
 {
     (void)scope_call(client_close, write->data);
@@ -108,9 +93,9 @@ void http_server_respond(
     client->answered = true;
     client->response_body = *body;
     *body = (struct out){ 0 };
-    out_printf(&client->response_head,
-        "HTTP/1.1 %d %s\r\nContent-Type: %s\r\nContent-Length: %zu\r\nConnection: close\r\n\r\n",
-        status, status_text(status), type, client->response_body.len);
+    http_head_write(&client->response_head,
+        &(struct http_head){
+            .status = status, .type = type, .length = client->response_body.len, .closing = true });
     if (client->closed)
         client_free(client);
     else if (!client->closing)
@@ -119,74 +104,21 @@ void http_server_respond(
 
 /* ---- request ---- */
 
-static int on_url(http_parser *parser, const char *at, size_t len)
+static void client_parse(struct http_connection *client, struct bytes data)
 {
-    struct http_connection *client = parser->data;
-    out_bytes(&client->url, at, len);
-    return 0;
-}
-
-static int on_field(http_parser *parser, const char *at, size_t len)
-{
-    struct http_connection *client = parser->data;
-    if (client->in_value)
-        client->field_len = 0;
-    client->in_value = false;
-    for (size_t i = 0; i < len && client->field_len < HTTP_FIELD_SIZE; i++)
-        client->field[client->field_len++] = at[i];
-    return 0;
-}
-
-static int on_value(http_parser *parser, const char *at, size_t len)
-{
-    static const char accept[] = "accept";
-    struct http_connection *client = parser->data;
-    client->in_value = true;
-    if (client->field_len == sizeof(accept) - 1 &&
-        c_strncasecmp(client->field, accept, client->field_len) == 0)
-        out_bytes(&client->accept, at, len);
-    return 0;
-}
-
-static int on_body(http_parser *parser, const char *at, size_t len)
-{
-    struct http_connection *client = parser->data;
-    if (client->body.len + len > client->server->service->body_max)
-        return 1;
-    out_bytes(&client->body, at, len);
-    return 0;
-}
-
-static int on_complete(http_parser *parser)
-{
-    struct http_connection *client = parser->data;
-    http_parser_pause(parser, 1); /* ignore further input: a connection has one request */
-    client->handling = true;
-    timer_cancel(client->server->platform->timers, &client->timer);
-    client->server->service->handle(client);
-    return 0;
-}
-
-static void client_parse(struct http_connection *client, const char *data, size_t len)
-{
-    static const http_parser_settings settings = { .on_url = on_url,
-        .on_header_field = on_field,
-        .on_header_value = on_value,
-        .on_body = on_body,
-        .on_message_complete = on_complete };
     const struct http_service *service = client->server->service;
     char text[128];
-    client->received += len;
-    (void)http_parser_execute(&client->parser, &settings, data, len);
-    if (client->answered || client->handling)
-        return;
-    enum http_errno error = (enum http_errno)client->parser.http_errno;
-    if (client->received > service->request_max || error == HPE_CB_body) {
-        service->refuse(client, 413, "the request is too large");
-    } else if (error != HPE_OK) {
-        (void)snprintf(
-            text, sizeof(text), "not an HTTP request: %s", http_errno_description(error));
+    client->received += data.len;
+    int status = http_message_read(&client->request, &data);
+    if (status == 0) {
+        client->handling = true;
+        timer_cancel(client->server->platform->timers, &client->timer);
+        service->handle(client);
+    } else if (status == -EPROTO) {
+        (void)snprintf(text, sizeof(text), "not an HTTP request: %s", client->request.problem);
         service->refuse(client, 400, text);
+    } else if (status != -EAGAIN || client->received > service->request_max) {
+        service->refuse(client, 413, "the request is too large");
     }
 }
 
@@ -210,7 +142,7 @@ static void handle_input(void *context)
     if (input->len < 0)
         client_close(client);
     else if (input->len > 0 && !client->answered && !client->handling)
-        client_parse(client, input->data, (size_t)input->len);
+        client_parse(client, bytes_of(input->data, (size_t)input->len));
     mem_free(input->data);
 }
 
@@ -237,8 +169,7 @@ static void accept_client(void *context)
     struct http_connection *client = mem_zalloc(1, server->service->client_size);
     client->server = server;
     client->timer.fire = client_timeout;
-    http_parser_init(&client->parser, HTTP_REQUEST);
-    client->parser.data = client;
+    http_message_init(&client->request, HTTP_READ_REQUEST, server->service->body_max);
     open_socket(&client->socket, server->socket.handle.loop, server->socket.handle.type, client);
     list_append(&server->clients, &client->link);
     server->client_count++;

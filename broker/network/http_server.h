@@ -8,14 +8,12 @@
 #ifndef BROKER_NETWORK_HTTP_SERVER_H
 #define BROKER_NETWORK_HTTP_SERVER_H
 
-#include <http_parser.h>
 #include <uv.h>
 
 #include "protocol/base/bytes.h"
 #include "protocol/base/list.h"
+#include "protocol/http/message.h"
 #include "storage/platform/platform.h"
-
-enum { HTTP_FIELD_SIZE = 16 };
 
 union http_socket {
     uv_handle_t handle;
@@ -30,13 +28,9 @@ struct http_connection {
     union http_socket socket;
     uv_write_t write;
     struct timer timer;
-    http_parser parser;
+    struct http_message request;
     size_t received; /* bytes */
-    struct out url, accept, body;
     struct out response_head, response_body;
-    char field[HTTP_FIELD_SIZE]; /* beginning of the name of the present header */
-    size_t field_len;
-    bool in_value; /* the parser has read a part of the header's value */
     bool handling; /* service->handle has not responded yet */
     bool answered, closing, closed;
 };
@@ -45,7 +39,7 @@ struct http_service {
     size_t client_size; /* of a struct that begins with struct http_connection */
     size_t clients_max, request_max, body_max;
     int64_t timeout_ms;
-    /* Handle a request, whose url, accept and body are complete. Calls http_server_respond exactly
+    /* Handle client->request, which is complete. Calls http_server_respond exactly
      * once, immediately or later, also if the client has disconnected. */
     void (*handle)(struct http_connection *client);
     /* The client has disconnected, and its response is not wanted any more. `handle` still calls

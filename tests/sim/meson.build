@@ -140,7 +140,7 @@ test('regression_seeds', files('regression_seeds.py'), suite: 'sim', timeout: 30
 # tests/sim/broker/coordinator_mutants.py.
 broker_mutants_lib = static_library('broker_mutants', broker_sources, include_directories: broker_includes,
   c_args: '-DMILLRACE_MUTANTS', build_by_default: false,
-  dependencies: [processors_dep, uv_dep, xxhash_dep, jansson_dep, http_parser_dep, pcre2_dep, openssl_dep])
+  dependencies: [processors_dep, uv_dep, xxhash_dep, jansson_dep, http_dep, pcre2_dep, openssl_dep])
 coordinator_mutants = []
 foreach name, sources : {
     'groups': files('broker/sim_groups.c', 'broker/sim_group_deleter.c'),
@@ -148,7 +148,7 @@ foreach name, sources : {
     'shares': files('broker/sim_shares.c', 'broker/sim_share_member.c', 'broker/share_model.c') }
   coordinator_mutants += executable('mutant_' + name, sources, files('broker/mutation.c'),
     c_args: '-DMILLRACE_MUTANTS', link_with: [cluster_libs, broker_mutants_lib], build_by_default: false,
-    dependencies: [sim_dep, processors_dep, uv_dep, jansson_dep, http_parser_dep, pcre2_dep, openssl_dep])
+    dependencies: [sim_dep, processors_dep, uv_dep, jansson_dep, http_dep, pcre2_dep, openssl_dep])
 endforeach
 test('coordinator_mutants', files('broker/coordinator_mutants.py'), suite: 'long', timeout: 3600,
   priority: 1, env: ['MILLRACE_BUILD=' + meson.project_build_root()], depends: coordinator_mutants)

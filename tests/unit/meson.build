@@ -37,6 +37,8 @@ unit_tests = {
   'protocol/formats/json/json_text': [protocol_dep, jansson_dep],
   'protocol/formats/json/json_values': [protocol_dep],
   'protocol/formats/protobuf/protobuf': [protocol_dep],
+  'protocol/http/message': [http_dep],
+  'protocol/http/url': [http_dep],
   'protocol/kafka/batch': [protocol_dep, dependency('liblz4')],
   'protocol/kafka/captured': [protocol_dep],
   'protocol/kafka/codec': [test_messages_dep],

@@ -21,7 +21,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 # the files of the folder itself. Names in one string are one layer: they may include each other.
 ORDER = {
     "": ["protocol", "storage", "processors", "broker", "tools", "tests"],
-    "protocol": ["base", "text", "kafka", "formats"],
+    "protocol": ["base", "text", "kafka", "formats", "http"],
     "protocol/formats": [".", "json", "avro", "protobuf"],
     "storage": ["platform", "disk", "wal", "segment", ". log write recovery backup cleanup"],
     "processors": ["include", "examples", "remote", "plugin", "state", "task", "loop", "sql", "loaders", "isolation",
@@ -50,7 +50,7 @@ CONFINED = {
     "liburing.h": ["storage/disk/disk_uring.c"],
     "librdkafka/rdkafka.h": ["tools/kafka/", "tools/cluster/", "tools/mirror/", "tools/console/", "tools/commands/"],
     "jansson.h": ["tools/", "broker/"],
-    "http_parser.h": ["tools/", "broker/"],
+    "llhttp.h": ["protocol/http/message.c"],
     "seccomp.h": ["processors/isolation/sandbox.c"],
     "sqlite3.h": ["processors/sql/adhoc/"],
     "openssl/ssl.h": ["broker/tls/", "broker/network/socket_tls.c", "tools/bench/tls.c"],
@@ -236,7 +236,7 @@ def rule_structs(root: pathlib.Path, files: list[File]) -> Iterator[tuple[str, i
 
 
 def rule_libraries(root, files):
-    """libuv, liburing, librdkafka, jansson and http_parser stay where they belong"""
+    """libuv, liburing, librdkafka, jansson and llhttp stay where they belong"""
     for file in files:
         for number, _, name in includes(file) if file.is_c and file.folder != "tests" else ():
             if name in CONFINED and not file.path.startswith(tuple(CONFINED[name])):

@@ -7,7 +7,6 @@
 #include "tools/cli/control.h"
 
 #include <errno.h>
-#include <http_parser.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,6 +17,7 @@
 
 #include "protocol/base/bytes.h"
 #include "protocol/base/mem.h"
+#include "protocol/http/message.h"
 #include "tools/cli/command.h"
 
 enum { READ_SIZE = 16 * 1024 };
@@ -129,28 +129,6 @@ static int control_send(struct control_socket *control, int fd, const struct out
 
 /* ---- the response -------------------------------------------------------------------------- */
 
-struct response {
-    struct out body;
-    bool complete, too_large;
-};
-
-static int response_body(http_parser *parser, const char *at, size_t len)
-{
-    struct response *response = parser->data;
-
-    response->too_large = response->body.len + len > CONTROL_RESPONSE_MAX;
-    if (response->too_large)
-        return 1;
-    out_bytes(&response->body, at, len);
-    return 0;
-}
-
-static int response_complete(http_parser *parser)
-{
-    ((struct response *)parser->data)->complete = true;
-    return 0;
-}
-
 static int control_bad_response(struct control_socket *control, const char *what)
 {
     (void)snprintf(control->error, sizeof(control->error), "invalid response at %s: %s",
@@ -158,18 +136,12 @@ static int control_bad_response(struct control_socket *control, const char *what
     return EXIT_FAILED;
 }
 
-static int read_response(
-    struct control_socket *control, int fd, http_parser *parser, struct response *response)
+static int read_response(struct control_socket *control, int fd, struct http_message *response)
 {
-    http_parser_settings settings;
     char data[READ_SIZE];
+    int status = -EAGAIN;
 
-    http_parser_settings_init(&settings);
-    settings.on_body = response_body;
-    settings.on_message_complete = response_complete;
-    http_parser_init(parser, HTTP_RESPONSE);
-    parser->data = response;
-    while (!response->complete) {
+    while (status == -EAGAIN) {
         if (control->wait && !control->wait(control->context, fd))
             return EXIT_INTERRUPTED;
         ssize_t n = recv(fd, data, sizeof(data), 0);
@@ -177,24 +149,25 @@ static int read_response(
             continue;
         if (n < 0)
             return control_no_response(control, errno);
-        size_t parsed = http_parser_execute(parser, &settings, data, (size_t)n);
-        if (response->too_large)
-            return control_bad_response(control, "it is larger than 64 MiB");
-        if (n == 0 && !response->complete)
+        if (n == 0 && !http_message_end(response))
             return control_bad_response(control, "the connection was closed before its end");
-        if (parser->http_errno != HPE_OK || parsed != (size_t)n)
-            return control_bad_response(
-                control, "it is not HTTP; is this the control socket of Millrace?");
+        struct bytes input = bytes_of(data, (size_t)n);
+        status = n ? http_message_read(response, &input) : 0;
     }
+    if (status == -EFBIG)
+        return control_bad_response(control, "it is larger than 64 MiB");
+    if (status)
+        return control_bad_response(
+            control, "it is not HTTP; is this the control socket of Millrace?");
     return EXIT_DONE;
 }
 
-static int control_parse_result(struct control_socket *control, const http_parser *parser,
-    const struct response *response, json_t **ret)
+static int control_parse_result(
+    struct control_socket *control, const struct http_message *response, json_t **ret)
 {
     json_error_t problem;
     json_t *root = json_loadb((const char *)response->body.data, response->body.len, 0, &problem);
-    bool fine = parser->status_code >= 200 && parser->status_code < 300;
+    bool fine = response->status >= 200 && response->status < 300;
 
     if (fine && root) {
         *ret = root;
@@ -206,8 +179,8 @@ static int control_parse_result(struct control_socket *control, const http_parse
     else if (text)
         (void)snprintf(control->error, sizeof(control->error), "%s", text);
     else
-        (void)snprintf(control->error, sizeof(control->error), "HTTP status %u without a reason",
-            parser->status_code);
+        (void)snprintf(control->error, sizeof(control->error), "HTTP status %d without a reason",
+            response->status);
     json_decref(root);
     return EXIT_FAILED;
 }
@@ -226,20 +199,21 @@ static void write_request(struct out *out, const char *method, const char *path,
         (void)json_dumpb(body, (char *)out_add(out, len), len, JSON_COMPACT);
 }
 
-/* Send a request and receive its response. */
+/* Send a request and receive its response, which the caller frees in any case. */
 static int exchange(struct control_socket *control, const char *method, const char *path,
-    json_t *body, http_parser *parser, struct response *response)
+    json_t *body, struct http_message *response)
 {
     struct out request = { 0 };
     int fd = -1;
 
+    http_message_init(response, HTTP_READ_RESPONSE, CONTROL_RESPONSE_MAX);
     write_request(&request, method, path, body);
     json_decref(body);
     int code = connect_to(control, &fd);
     if (!code)
         code = control_send(control, fd, &request);
     if (!code)
-        code = read_response(control, fd, parser, response);
+        code = read_response(control, fd, response);
     if (fd >= 0)
         (void)close(fd);
     out_done(&request);
@@ -249,26 +223,26 @@ static int exchange(struct control_socket *control, const char *method, const ch
 int control_request(struct control_socket *control, const char *method, const char *path,
     json_t *body, json_t **ret)
 {
-    struct response response = { 0 };
-    http_parser parser;
+    struct http_message response;
 
-    int code = exchange(control, method, path, body, &parser, &response);
+    int code = exchange(control, method, path, body, &response);
     if (!code)
-        code = control_parse_result(control, &parser, &response, ret);
-    out_done(&response.body);
+        code = control_parse_result(control, &response, ret);
+    http_message_done(&response);
     return code;
 }
 
 int control_request_text(struct control_socket *control, const char *method, const char *path,
     json_t *body, struct out *ret)
 {
-    struct response response = { 0 };
-    http_parser parser;
+    struct http_message response;
     json_t *ignored = NULL;
 
-    int code = exchange(control, method, path, body, &parser, &response);
-    if (!code && (parser.status_code < 200 || parser.status_code >= 300))
-        code = control_parse_result(control, &parser, &response, &ignored);
+    int code = exchange(control, method, path, body, &response);
+    if (!code && (response.status < 200 || response.status >= 300))
+        code = control_parse_result(control, &response, &ignored);
     *ret = response.body;
+    response.body = (struct out){ 0 };
+    http_message_done(&response);
     return code;
 }

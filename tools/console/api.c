@@ -49,7 +49,7 @@ static const char *match(const struct route *route, const char *path)
 
 static void send_file(struct http *http, const struct page_file *file)
 {
-    const char *known = http->headers[HTTP_IF_NONE_MATCH];
+    const char *known = http_header(&http->request, "If-None-Match", NULL);
     bool same = known && strstr(known, file->tag);
     struct out more = { 0 };
 
@@ -88,7 +88,8 @@ static bool is_json(const char *type)
 /* Respond to a request that the console must not handle. Returns whether it may. */
 static bool is_allowed(struct console *console, struct http *http)
 {
-    const char *host = http->headers[HTTP_HOST], *mark = http->headers[HTTP_MILLRACE];
+    const char *host = http_header(&http->request, "Host", NULL);
+    const char *mark = http_header(&http->request, "X-Millrace", NULL);
     bool reads = strcmp(http->method, "GET") == 0;
 
     if (!guard_host(&console->guard, host))
@@ -96,11 +97,11 @@ static bool is_allowed(struct console *console, struct http *http)
             "the console does not answer to the host name %s; use the address of "
             "--listen",
             host ? host : "that is missing");
-    else if (!guard_origin(http->headers[HTTP_ORIGIN], host))
+    else if (!guard_origin(http_header(&http->request, "Origin", NULL), host))
         http_error(http, 403, "another page must not use the console");
     else if (!reads && (!mark || strcmp(mark, "1") != 0))
         http_error(http, 403, "%s needs the header X-Millrace: 1", http->method);
-    else if (!reads && !is_json(http->headers[HTTP_CONTENT_TYPE]))
+    else if (!reads && !is_json(http_header(&http->request, "Content-Type", NULL)))
         http_error(http, 415, "%s needs the header Content-Type: application/json", http->method);
     else
         return true;

@@ -1,5 +1,5 @@
 /*
- * http.h - the server's side of one HTTP/1.1 connection: reads requests and writes responses.
+ * http.h - the server's side of one HTTP/1.1 connection, for a thread that may block.
  *
  * Sizes and waits have limits. http_next itself responds to a request that is malformed or beyond a
  * limit, and ends the connection.
@@ -7,28 +7,17 @@
 #ifndef TOOLS_HTTP_HTTP_H
 #define TOOLS_HTTP_HTTP_H
 
-#include <http_parser.h>
 #include <stdbool.h>
 
-#include "tools/http/url.h"
+#include "protocol/http/message.h"
+#include "protocol/http/url.h"
 
 enum {
-    HTTP_HEAD_MAX = 64 * 1024,       /* URL and headers, in bytes */
     HTTP_BODY_MAX = 8 * 1024 * 1024, /* body of a request, in bytes */
     HTTP_IDLE_MS = 30 * 1000,        /* wait for the next request of a connection */
     HTTP_RECEIVE_MS = 10 * 1000,     /* time to receive a whole request */
     HTTP_SEND_MS = 30 * 1000,        /* time to send a whole response */
     HTTP_READ_SIZE = 16 * 1024,
-};
-
-/* The headers that the console reads. */
-enum http_header {
-    HTTP_HOST,
-    HTTP_ORIGIN,
-    HTTP_CONTENT_TYPE,
-    HTTP_MILLRACE, /* X-Millrace */
-    HTTP_IF_NONE_MATCH,
-    HTTP_HEADERS,
 };
 
 struct http {
@@ -37,19 +26,11 @@ struct http {
     /* The current request. */
     const char *method; /* HEAD becomes GET */
     struct url url;
-    char *headers[HTTP_HEADERS]; /* NULL: missing */
-    struct out body;
-    /* The parser. */
-    http_parser parser;
-    struct out target, name, value; /* the URL, and the header being read */
-    size_t head_size;
-    int refused;               /* the status of the refusal, or 0 */
-    bool in_value;             /* the value of a header is being read */
-    bool complete;             /* the whole request has been read */
-    bool without_body;         /* HEAD: the response has only its head */
-    bool broken;               /* nothing more can be sent */
-    char data[HTTP_READ_SIZE]; /* data[from..to) is not parsed yet */
-    size_t from, to;
+    struct http_message request;
+    bool without_body; /* HEAD: the response has only its head */
+    bool broken;       /* nothing more can be sent */
+    char data[HTTP_READ_SIZE];
+    struct bytes unread; /* in `data` */
 };
 
 /* Start to use the connection `fd`, which must be non-blocking; http_done closes it. */

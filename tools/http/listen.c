@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "tools/http/url.h"
+#include "protocol/http/url.h"
 
 enum { PORT_SIZE = 8, BACKLOG = 64 };
 

@@ -534,6 +534,16 @@ def test_control_finds_the_route():
             assert code == status and text in answer["error"], (request, code, answer)
 
 
+def test_control_reads_the_bodies_of_curl():
+    with harness.Broker() as broker:
+        for i, options in enumerate([["-H", "Transfer-Encoding: chunked"], ["--http1.0"], ["--http2"],
+                                     ["-H", "Expect: 100-continue", "--expect100-timeout", "0.01"]]):
+            body = {"name": f"topic-{i}"}
+            done = harness.run(["curl", "-sS", "--noproxy", "*", "--unix-socket", broker.socket, *options,
+                                "-d", json.dumps(body), "http://localhost/v1/topics"])
+            assert json.loads(done.stdout) == body, (options, done)
+
+
 def test_control_takes_no_nonsense():
     with harness.Broker() as broker:
         assert control(broker, b"\x16\x03\x01\r\n\r\n")[0] == 400

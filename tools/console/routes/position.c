@@ -5,7 +5,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "tools/http/url.h"
+#include "protocol/http/url.h"
 
 /* Read digits. Returns false if there are none or the number is above `max`. */
 static bool read_number(const char **at, int64_t max, int64_t *ret)

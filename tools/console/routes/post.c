@@ -157,7 +157,8 @@ void post_record(struct console *console, struct http *http, const char *name)
             "machines can reach without --allow-write)");
         return;
     }
-    if (post_body_read(bytes_of(http->body.data, http->body.len), &body, error, sizeof(error)))
+    if (post_body_read(
+            bytes_of(http->request.body.data, http->request.body.len), &body, error, sizeof(error)))
         http_error(http, 400, "%s", error);
     else
         handle_body(console, http, &body);

@@ -184,8 +184,8 @@ static void execute(
 static json_t *read_body(struct http *http)
 {
     json_error_t problem;
-    json_t *body = json_loadb(
-        http->body.len ? (const char *)http->body.data : "", http->body.len, 0, &problem);
+    json_t *body = json_loadb(http->request.body.len ? (const char *)http->request.body.data : "",
+        http->request.body.len, 0, &problem);
 
     if (!body)
         http_error(http, 400, "the body is not JSON: %s", problem.text);

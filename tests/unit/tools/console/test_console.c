@@ -1,4 +1,4 @@
-/* test_console.c - the parts of `millrace console` that need no cluster: URLs, checks of the host,
+/* test_console.c - the parts of `millrace console` that need no cluster: checks of the host,
  * positions, and the JSON of records. */
 #include <arpa/inet.h>
 #include <errno.h>
@@ -8,61 +8,12 @@
 #include "tools/console/guard.h"
 #include "tools/console/routes/position.h"
 #include "tools/console/routes/value.h"
-#include "tools/http/url.h"
 
 static void expect(struct out *out, const char *text)
 {
     cr_assert(bytes_equal_text(bytes_of(out->data, out->len), text), "%.*s is not %s",
         (int)out->len, (const char *)out->data, text);
     out_done(out);
-}
-
-/* ---- URLs ----------------------------------------------------------------------------------- */
-
-TEST(console, decodes_a_url)
-{
-    struct url url;
-
-    cr_assert_eq(url_parse(bytes_text("/a%2Fb+c?key=d+e%26&&empty=&x=1=2&%C3%A9=%C3%BC"), &url), 0);
-    cr_assert_str_eq(url.path, "/a/b+c");
-    cr_assert_str_eq(url_get(&url, "key"), "d e&");
-    cr_assert_null(url_get(&url, "empty"));
-    cr_assert_null(url_get(&url, "none"));
-    cr_assert_str_eq(url_get(&url, "x"), "1=2");
-    cr_assert_str_eq(url_get(&url, "é"), "ü");
-    url_done(&url);
-}
-
-TEST(console, refuses_a_malformed_url)
-{
-    static const char *const wrong[] = { "/%", "/%4", "/%4g", "/%00", "/%ff", "/?a=%ff", "/?%0=1" };
-    struct url url;
-    struct out many = { 0 };
-
-    for (size_t i = 0; i < ARRAY_COUNT(wrong); i++) {
-        cr_assert_eq(url_parse(bytes_text(wrong[i]), &url), -EINVAL, "%s", wrong[i]);
-        url_done(&url);
-    }
-    out_text(&many, "/?");
-    for (int i = 0; i <= URL_PARAMETERS_MAX; i++)
-        out_text(&many, "a=b&");
-    cr_assert_eq(url_parse(bytes_of(many.data, many.len), &url), -EINVAL);
-    url_done(&url);
-    out_done(&many);
-}
-
-TEST(console, reads_whole_numbers)
-{
-    static const char *const wrong[] = { "", "-", "+1", " 1", "1 ", "1.0", "0x1", "11", "-11",
-        "99999999999999999999" };
-    int64_t number = 0;
-
-    cr_assert_eq(url_integer("-10", -10, 10, &number), 0);
-    cr_assert_eq(number, -10);
-    for (size_t i = 0; i < ARRAY_COUNT(wrong); i++)
-        cr_assert_eq(url_integer(wrong[i], -10, 10, &number), -EINVAL, "%s", wrong[i]);
-    cr_assert_eq(url_integer("-1", 0, 10, &number), -EINVAL);
-    cr_assert_eq(number, -10);
 }
 
 /* ---- the host ------------------------------------------------------------------------------- */

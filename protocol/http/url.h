@@ -1,6 +1,6 @@
 /* url.h - the parts of a request's URL: the path and the parameters of the query, decoded. */
-#ifndef TOOLS_HTTP_URL_H
-#define TOOLS_HTTP_URL_H
+#ifndef PROTOCOL_HTTP_URL_H
+#define PROTOCOL_HTTP_URL_H
 
 #include <stdbool.h>
 
@@ -18,6 +18,9 @@ struct url {
     size_t count;
 };
 
+/* Return the path of a URL with %XX decoded, for mem_free; or NULL if it is malformed or has a zero
+ * byte. It need not be UTF-8. */
+char *url_path(struct bytes text);
 /* Split and decode a URL such as "/api/records?topic=a%20b&key=c+d". Returns 0, or -EINVAL if it is
  * malformed, has a zero byte, is not UTF-8 or has too many parameters. Call url_done in any case.
  */

@@ -1,5 +1,5 @@
 /* url.c - see url.h. */
-#include "tools/http/url.h"
+#include "protocol/http/url.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -29,10 +29,7 @@ static char *decode(struct bytes text, bool plus)
         decoded[len++] = (char)c;
     }
     decoded[len] = '\0';
-    if (bytes_utf8(bytes_of(decoded, len)))
-        return decoded;
-    mem_free(decoded);
-    return NULL;
+    return decoded;
 }
 
 /* Return the part of `rest` before the first `mark`, and remove it and the mark from `rest`. */
@@ -46,11 +43,21 @@ static struct bytes cut(struct bytes *rest, char mark)
     return part;
 }
 
+char *url_path(struct bytes text)
+{
+    return decode(cut(&text, '?'), false);
+}
+
+static bool is_text(const char *decoded)
+{
+    return decoded && bytes_utf8(bytes_text(decoded));
+}
+
 int url_parse(struct bytes text, struct url *ret)
 {
     *ret = (struct url){ 0 };
     ret->path = decode(cut(&text, '?'), false);
-    if (!ret->path)
+    if (!is_text(ret->path))
         return -EINVAL;
     while (text.len > 0) {
         struct bytes value = cut(&text, '&');
@@ -62,7 +69,7 @@ int url_parse(struct bytes text, struct url *ret)
         struct url_parameter *parameter = &ret->parameters[ret->count++];
         parameter->name = decode(name, true);
         parameter->value = decode(value, true);
-        if (!parameter->name || !parameter->value)
+        if (!is_text(parameter->name) || !is_text(parameter->value))
             return -EINVAL;
     }
     return 0;
