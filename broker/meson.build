@@ -80,7 +80,6 @@ broker_sources = files(
   'metrics/metrics_processors.c',
   'metrics/metrics_quotas.c',
   'metrics/metrics_table.c',
-  'metrics/metrics_text.c',
   'metrics/metrics_topics.c',
   'network/held_sockets.c',
   'network/http_server.c',

@@ -25,6 +25,7 @@ protocol_sources = files(
   'formats/json/json_text.c',
   'formats/json/json_write.c',
   'formats/json/record_error.c',
+  'formats/metrics_text.c',
   'formats/output.c',
   'formats/protobuf/protobuf_builtin.c',
   'formats/protobuf/protobuf_columns.c',

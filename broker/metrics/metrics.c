@@ -13,20 +13,6 @@
 #include "protocol/kafka/messages.h"
 #include "storage/measures.h"
 
-struct bytes metrics_clean_text(struct bytes text, struct out *buffer)
-{
-    bool valid = bytes_utf8(text);
-    if (valid && (text.len == 0 || !memchr(text.data, 0, text.len)))
-        return text;
-    for (size_t i = 0; i < text.len; i++) {
-        if (text.data[i] == 0 || (text.data[i] >= 0x80 && !valid))
-            out_text(buffer, "\xef\xbf\xbd");
-        else
-            out_bytes(buffer, &text.data[i], 1);
-    }
-    return bytes_of(buffer->data, buffer->len);
-}
-
 void collection_begin(struct collection *collection, enum metric_id id)
 {
     collection->metric = metric_find(id);

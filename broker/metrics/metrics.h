@@ -18,8 +18,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "protocol/base/bytes.h"
-#include "protocol/base/histogram.h"
+#include "protocol/formats/metrics_text.h"
 
 struct broker;
 struct listeners;
@@ -33,20 +32,6 @@ enum {
     METRICS_LABELS_MAX = 4,
 };
 #define METRICS_OTHERS "(others)"
-
-enum metric_type { METRIC_COUNTER, METRIC_GAUGE, METRIC_HISTOGRAM };
-enum metric_unit {
-    UNIT_NUMBER,
-    UNIT_BYTES,
-    UNIT_SECONDS, /* the sink gets nanoseconds */
-};
-
-struct metric {
-    const char *name;
-    enum metric_type type;
-    enum metric_unit unit;
-    const char *help;
-};
 
 enum metric_id {
     METRIC_INFO,
@@ -116,24 +101,6 @@ enum metric_id {
 /* Return the row of the table. */
 const struct metric *metric_find(enum metric_id id);
 
-/* Return "counter", "gauge" or "histogram". */
-const char *metric_type_name(enum metric_type type);
-
-struct metric_label {
-    const char *name;
-    struct bytes value;
-};
-
-/* Receives all metrics, also those without a sample. The samples of a metric follow its `begin`. */
-struct metrics_sink {
-    void *context;
-    void (*begin)(void *context, const struct metric *metric);
-    void (*sample)(void *context, const struct metric *metric, const struct metric_label *labels,
-        size_t label_count, int64_t value);
-    void (*histogram)(void *context, const struct metric *metric, const struct metric_label *labels,
-        size_t label_count, const struct histogram *histogram);
-};
-
 /* What the metrics describe. */
 struct metrics_source {
     const struct broker *broker;
@@ -143,9 +110,6 @@ struct metrics_source {
 
 /* Pass all metrics to the sink. */
 void metrics_collect(const struct metrics_source *source, const struct metrics_sink *sink);
-/* Return the text of a label for the output: NUL, and all bytes beyond ASCII if the text is not
- * UTF-8, become U+FFFD. The result is `text` itself, or a copy in `buffer`. */
-struct bytes metrics_clean_text(struct bytes text, struct out *buffer);
 
 /* ---- for metrics.c and the other files metrics_*.c that collect ---- */
 

@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "broker/config/config.h"
-#include "broker/metrics/metrics_text.h"
 #include "protocol/base/mem.h"
+#include "protocol/formats/metrics_text.h"
 #include "protocol/text/c_locale.h"
 
 /* ---- response ---- */

@@ -143,13 +143,3 @@ const struct metric *metric_find(enum metric_id id)
 {
     return &table[id];
 }
-
-const char *metric_type_name(enum metric_type type)
-{
-    static const char *const names[] = {
-        [METRIC_COUNTER] = "counter",
-        [METRIC_GAUGE] = "gauge",
-        [METRIC_HISTOGRAM] = "histogram",
-    };
-    return names[type];
-}

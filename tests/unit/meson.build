@@ -36,6 +36,7 @@ unit_tests = {
   'protocol/formats/avro/avro': [protocol_dep],
   'protocol/formats/json/json_text': [protocol_dep, jansson_dep],
   'protocol/formats/json/json_values': [protocol_dep],
+  'protocol/formats/metrics_text': [protocol_dep],
   'protocol/formats/protobuf/protobuf': [protocol_dep],
   'protocol/http/message': [http_dep],
   'protocol/http/url': [http_dep],

@@ -2,68 +2,84 @@
 #include "tools/cluster/metrics.h"
 
 #include <errno.h>
-#include <inttypes.h>
 #include <poll.h>
+#include <stdio.h>
 #include <unistd.h>
 
 #include "protocol/base/mem.h"
 #include "protocol/base/thread.h"
+#include "protocol/formats/metrics_text.h"
 #include "tools/http/http.h"
 #include "tools/http/listen.h"
 
 enum { CLIENT_MS = 1000 }; /* one client is served at a time, so it must not be silent for long */
 
 #define FIGURE(member) offsetof(struct worker_figures, member)
-static const struct metric {
-    const char *name, *type, *help;
+static const struct figure_row {
+    struct metric metric;
     size_t offset;
 } table[] = {
-    { "lag", "gauge", "Offsets of the inputs that are not processed yet.", FIGURE(lag) },
-    { "records_total", "counter", "Records that were processed.", FIGURE(counters.records) },
-    { "emitted_total", "counter", "Records that were written to the outputs.",
+    { { "millrace_processor_state", METRIC_GAUGE, UNIT_NUMBER, "Always 1; the state is a label." },
+        FIGURE(state) },
+    { { "millrace_processor_lag", METRIC_GAUGE, UNIT_NUMBER,
+          "Offsets of the inputs that are not processed yet." },
+        FIGURE(lag) },
+    { { "millrace_processor_records_total", METRIC_COUNTER, UNIT_NUMBER,
+          "Records that were processed." },
+        FIGURE(counters.records) },
+    { { "millrace_processor_emitted_total", METRIC_COUNTER, UNIT_NUMBER,
+          "Records that were written to the outputs." },
         FIGURE(counters.emitted) },
-    { "late_total", "counter", "Records that came too late for their window.",
+    { { "millrace_processor_late_total", METRIC_COUNTER, UNIT_NUMBER,
+          "Records that came too late for their window." },
         FIGURE(counters.late) },
-    { "dropped_total", "counter", "Records that were dropped.", FIGURE(counters.dropped) },
-    { "dead_letters_total", "counter", "Records that were copied to the dead-letter topic.",
+    { { "millrace_processor_dropped_total", METRIC_COUNTER, UNIT_NUMBER,
+          "Records that were dropped." },
+        FIGURE(counters.dropped) },
+    { { "millrace_processor_dead_letters_total", METRIC_COUNTER, UNIT_NUMBER,
+          "Records that were copied to the dead-letter topic." },
         FIGURE(counters.dead) },
-    { "commits_total", "counter", "Transactions that were committed.", FIGURE(commits) },
-    { "restarts_total", "counter", "How often the task went back to its last commit.",
+    { { "millrace_processor_commits_total", METRIC_COUNTER, UNIT_NUMBER,
+          "Transactions that were committed." },
+        FIGURE(commits) },
+    { { "millrace_processor_restarts_total", METRIC_COUNTER, UNIT_NUMBER,
+          "How often the task went back to its last commit." },
         FIGURE(restarts) },
-    { "restored_local_bytes_total", "counter", "State that was read from the local disk.",
+    { { "millrace_processor_restored_local_bytes_total", METRIC_COUNTER, UNIT_NUMBER,
+          "State that was read from the local disk." },
         FIGURE(restored_local_bytes) },
-    { "restored_cluster_bytes_total", "counter", "State that was read from the cluster.",
+    { { "millrace_processor_restored_cluster_bytes_total", METRIC_COUNTER, UNIT_NUMBER,
+          "State that was read from the cluster." },
         FIGURE(restored_cluster_bytes) },
 };
 #undef FIGURE
-static const struct metric state_metric = { "state", "gauge", "Always 1; the state is a label." };
 
-static void write_sample(struct out *to, const struct metric *metric, struct worker *worker)
+static void write_sample(
+    const struct metrics_sink *sink, const struct figure_row *row, struct worker *worker)
 {
     static const char *const states[] = { "RESTORING", "RUNNING", "RESTARTING", "FAILED" };
     struct worker_figures figures = worker_figures(worker);
-    int64_t value;
-    memcpy(&value, (const uint8_t *)&figures + metric->offset, sizeof(value));
-    /* The name of a processor has no character that needs an escape. */
-    out_printf(to, "millrace_processor_%s{processor=\"%s\",task=\"%d\"", metric->name,
-        worker->processor->name, worker->index);
-    if (metric == &state_metric)
-        out_printf(to, ",state=\"%s\"} 1\n", states[figures.state]);
-    else
-        out_printf(to, "} %" PRId64 "\n", value);
+    bool is_state = row->offset == offsetof(struct worker_figures, state);
+    int64_t value = 1;
+    char task[16];
+    (void)snprintf(task, sizeof(task), "%d", worker->index);
+    const struct metric_label labels[] = { { "processor", bytes_text(worker->processor->name) },
+        { "task", bytes_text(task) }, { "state", bytes_text(states[figures.state]) } };
+    if (!is_state)
+        memcpy(&value, (const uint8_t *)&figures + row->offset, sizeof(value));
+    sink->sample(sink->context, &row->metric, labels, is_state ? 3 : 2, value);
 }
 
-static void write_metric(
-    struct out *to, const struct job_metrics *metrics, const struct metric *metric)
+static void write_metric(const struct metrics_sink *sink, const struct job_metrics *metrics,
+    const struct figure_row *row)
 {
-    out_printf(to, "# HELP millrace_processor_%s %s\n# TYPE millrace_processor_%s %s\n",
-        metric->name, metric->help, metric->name, metric->type);
+    sink->begin(sink->context, &row->metric);
     for (size_t i = 0; i < metrics->member_count; i++) {
         const struct member *member = &metrics->members[i];
         (void)pthread_mutex_lock(member->lock);
         for (int32_t j = 0; j < member->processor->layout.tasks; j++) {
             if (member->workers[j])
-                write_sample(to, metric, member->workers[j]);
+                write_sample(sink, row, member->workers[j]);
         }
         (void)pthread_mutex_unlock(member->lock);
     }
@@ -71,17 +87,17 @@ static void write_metric(
 
 static void answer(const struct job_metrics *metrics, struct http *http)
 {
-    struct out text = { 0 };
+    struct metrics_text text = { 0 };
+    struct metrics_sink sink = metrics_text_sink(&text);
     http->closing = true;
     if (strcmp(http->method, "GET") != 0 || strcmp(http->url.path, "/metrics") != 0) {
         http_error(http, 404, "there is only GET /metrics");
         return;
     }
-    write_metric(&text, metrics, &state_metric);
     for (size_t i = 0; i < ARRAY_COUNT(table); i++)
-        write_metric(&text, metrics, &table[i]);
-    http_respond(http, 200, "text/plain; version=0.0.4", "", bytes_of(text.data, text.len));
-    out_done(&text);
+        write_metric(&sink, metrics, &table[i]);
+    http_respond(http, 200, "text/plain; version=0.0.4", "", bytes_of(text.out.data, text.out.len));
+    out_done(&text.out);
 }
 
 static void *serve(void *context)

@@ -1,5 +1,5 @@
 /* See metrics_text.h. */
-#include "broker/metrics/metrics_text.h"
+#include "protocol/formats/metrics_text.h"
 
 #include <string.h>
 
@@ -7,6 +7,30 @@ enum {
     NUMBER_SIZE = 32, /* bytes that a number can need */
     NS_PER_S = 1000000000,
 };
+
+const char *metric_type_name(enum metric_type type)
+{
+    static const char *const names[] = {
+        [METRIC_COUNTER] = "counter",
+        [METRIC_GAUGE] = "gauge",
+        [METRIC_HISTOGRAM] = "histogram",
+    };
+    return names[type];
+}
+
+struct bytes metrics_clean_text(struct bytes text, struct out *buffer)
+{
+    bool valid = bytes_utf8(text);
+    if (valid && (text.len == 0 || !memchr(text.data, 0, text.len)))
+        return text;
+    for (size_t i = 0; i < text.len; i++) {
+        if (text.data[i] == 0 || (text.data[i] >= 0x80 && !valid))
+            out_text(buffer, "\xef\xbf\xbd");
+        else
+            out_bytes(buffer, &text.data[i], 1);
+    }
+    return bytes_of(buffer->data, buffer->len);
+}
 
 /* ---- values ---- */
 
