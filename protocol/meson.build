@@ -22,7 +22,6 @@ protocol_sources = files(
   'formats/json/json.c',
   'formats/json/json_number.c',
   'formats/json/json_read.c',
-  'formats/json/json_text.c',
   'formats/json/json_write.c',
   'formats/json/record_error.c',
   'formats/metrics_text.c',

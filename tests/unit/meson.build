@@ -34,7 +34,7 @@ unit_tests = {
   'protocol/base/murmur2': [protocol_dep],
   'protocol/base/tree': [protocol_dep],
   'protocol/formats/avro/avro': [protocol_dep],
-  'protocol/formats/json/json_text': [protocol_dep, jansson_dep],
+  'protocol/formats/json/json_scan': [protocol_dep, jansson_dep],
   'protocol/formats/json/json_values': [protocol_dep],
   'protocol/formats/metrics_text': [protocol_dep],
   'protocol/formats/protobuf/protobuf': [protocol_dep],

@@ -2,7 +2,7 @@
  * record.c - converts records to and from JSON.
  *
  * Writing is done without jansson, because it happens for every record that is consumed. Reading
- * splits the line with json_text.h, so that values are copied as they are written; jansson decodes
+ * splits the line with json.h, so that values are copied as they are written; jansson decodes
  * only escaped strings and numbers. An error message names the wrong member.
  */
 #include "tools/cli/record.h"
@@ -14,7 +14,7 @@
 
 #include "protocol/base/mem.h"
 #include "protocol/formats/iso_time.h"
-#include "protocol/formats/json/json_text.h"
+#include "protocol/formats/json/json.h"
 #include "protocol/text/base64.h"
 #include "tools/cli/text.h"
 
@@ -71,8 +71,6 @@ void record_to_json(const struct record *record, struct out *out)
 
 /* ---- from JSON ------------------------------------------------------------------------------ */
 
-enum { REASON_SIZE = 128 };
-
 struct reading {
     struct arena *arena;
     char *error;
@@ -117,6 +115,27 @@ static bool is_string(struct bytes json)
 static bool is_null(struct bytes json)
 {
     return !json.data || json.data[0] == 'n';
+}
+
+/* Begin to visit an object or an array of a line that has been checked. */
+static struct json_iter visit(struct bytes json)
+{
+    struct json_iter iter;
+
+    CHECK(json_open(&iter, json));
+    iter.depth_max = JSON_DEPTH_CEILING;
+    return iter;
+}
+
+/* Find the next member, and return its name with the quotes. */
+static bool next_member(struct json_iter *iter, struct bytes *ret_name, struct bytes *ret_value)
+{
+    struct json_string name;
+
+    if (!json_next(iter, &name, ret_value))
+        return false;
+    *ret_name = bytes_of(name.raw.data - 1, name.raw.len + 2);
+    return true;
 }
 
 /* Decode a JSON string. */
@@ -178,10 +197,11 @@ static const char *const member_names[MEMBER_COUNT] = { "topic", "offset", "part
 static int find_members(
     struct reading *reading, struct bytes object, size_t known, struct bytes ret[MEMBER_COUNT])
 {
+    struct json_iter iter = visit(object);
     struct bytes json, value, name;
 
     memset(ret, 0, MEMBER_COUNT * sizeof(*ret));
-    while (json_text_member(&object, &json, &value)) {
+    while (next_member(&iter, &json, &value)) {
         int error = read_string(reading, json, &name);
         if (error)
             return error;
@@ -252,10 +272,11 @@ static int read_header(
 static int read_header_object(
     struct reading *reading, struct bytes object, struct client_header *headers)
 {
+    struct json_iter iter = visit(object);
     struct bytes members[MEMBER_COUNT] = { 0 };
     int error = 0;
 
-    for (size_t i = 0; !error && json_text_member(&object, &members[NAME], &members[VALUE]); i++)
+    for (size_t i = 0; !error && next_member(&iter, &members[NAME], &members[VALUE]); i++)
         error = read_header(reading, members, &headers[i]);
     return error;
 }
@@ -264,9 +285,10 @@ static int read_header_object(
 static int read_header_array(
     struct reading *reading, struct bytes array, struct client_header *headers)
 {
+    struct json_iter iter = visit(array);
     struct bytes item, members[MEMBER_COUNT];
 
-    for (size_t i = 0; json_text_item(&array, &item); i++) {
+    for (size_t i = 0; json_next(&iter, NULL, &item); i++) {
         int error = item.data[0] == '{' ? find_members(reading, item, 0, members) : 0;
         if (error)
             return error;
@@ -283,7 +305,8 @@ static int read_header_array(
 
 static int record_read_headers(struct reading *reading, struct bytes json, struct record *record)
 {
-    struct bytes rest = json, name, value;
+    struct json_string name;
+    struct bytes value;
     size_t count = 0;
 
     if (is_null(json))
@@ -291,7 +314,7 @@ static int record_read_headers(struct reading *reading, struct bytes json, struc
     bool object = json.data[0] == '{';
     if (!object && json.data[0] != '[')
         return record_error(reading, "headers must be an object or an array");
-    while (object ? json_text_member(&rest, &name, &value) : json_text_item(&rest, &value))
+    for (struct json_iter iter = visit(json); json_next(&iter, &name, &value);)
         count++;
     if (count > RECORD_HEADERS_MAX)
         return record_error(reading, "more than %d headers", RECORD_HEADERS_MAX);
@@ -357,6 +380,21 @@ static int read_topic(struct reading *reading, struct bytes json, struct record 
     return error;
 }
 
+static int check_line(struct reading *reading, struct bytes line, struct bytes *ret_value)
+{
+    static const char hint[] = "each line must be an object like {\"value\":\"v\"}";
+    struct json_scan scan = { 0 };
+
+    line = bytes_or_empty(line);
+    *ret_value = json_scan(line, JSON_DEPTH_CEILING, &scan);
+    if (!bytes_utf8(line))
+        return record_error(reading, "not JSON: the text is not UTF-8; %s", hint);
+    if (!ret_value->data)
+        return record_error(reading, "not JSON: %s (at byte %td); %s", scan.error,
+            scan.error_at - (const char *)line.data + 1, hint);
+    return 0;
+}
+
 int record_from_json(
     struct bytes text, struct arena *arena, struct record *ret, char *error, size_t error_size)
 {
@@ -365,11 +403,9 @@ int record_from_json(
         .partition = -1, .offset = -1, .timestamp_ms = RECORD_TIME_OF_SENDING
     };
     struct bytes root, members[MEMBER_COUNT];
-    char reason[REASON_SIZE];
 
-    if (json_text_check(text, &root, reason, sizeof(reason)) < 0)
-        return record_error(
-            &reading, "%s; each line must be an object like {\"value\":\"v\"}", reason);
+    if (check_line(&reading, text, &root) < 0)
+        return -EINVAL;
     if (root.data[0] != '{')
         return record_error(&reading, "a record must be an object like {\"value\":\"v\"}");
     int failed = find_members(&reading, root, NAME, members);

@@ -3,33 +3,12 @@
 
 #include <errno.h>
 
-/* ---- JSON ----------------------------------------------------------------------------------- */
+#include "protocol/formats/json/json_write.h"
 
 void text_json_string(struct out *out, struct bytes bytes)
 {
-    size_t from = 0;
-
-    out_text(out, "\"");
-    for (size_t i = 0; i < bytes.len; i++) {
-        uint8_t c = bytes.data[i];
-        if (c >= 0x20 && c != '"' && c != '\\')
-            continue;
-        out_bytes(out, bytes.data + from, i - from);
-        from = i + 1;
-        if (c == '"' || c == '\\')
-            out_printf(out, "\\%c", c);
-        else if (c == '\n')
-            out_text(out, "\\n");
-        else if (c == '\t')
-            out_text(out, "\\t");
-        else
-            out_printf(out, "\\u%04x", c);
-    }
-    out_bytes(out, bytes.data + from, bytes.len - from);
-    out_text(out, "\"");
+    json_write_quoted(out, bytes, "\n\t");
 }
-
-/* ---- escapes -------------------------------------------------------------------------------- */
 
 int text_unescape(const char *text, struct out *out)
 {

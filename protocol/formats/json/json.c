@@ -1,40 +1,9 @@
-/* json.c - see json.h. */
+/* Scans JSON texts. See json.h. */
 #include "protocol/formats/json/json.h"
 
-#include <math.h>
-#ifdef __SSE2__
-#include <emmintrin.h>
-#endif
-
-#include "protocol/formats/shortest.h"
+#include "protocol/formats/json/json_special.h"
 
 /* ---- strings --------------------------------------------------------------------------------- */
-
-/* Find the first quote, backslash or control character. `high` gets the bits of the bytes before
- * it. */
-static inline const char *find_special(const char *at, const char *end, unsigned *high)
-{
-#ifdef __SSE2__
-    const __m128i quote = _mm_set1_epi8('"'), backslash = _mm_set1_epi8('\\');
-    const __m128i control = _mm_set1_epi8(0x1f);
-    for (; end - at >= 16; at += 16) {
-        __m128i bytes = _mm_loadu_si128((const __m128i *)(const void *)at);
-        __m128i found =
-            _mm_or_si128(_mm_cmpeq_epi8(bytes, quote), _mm_cmpeq_epi8(bytes, backslash));
-        found = _mm_or_si128(found, _mm_cmpeq_epi8(_mm_max_epu8(bytes, control), control));
-        unsigned mask = (unsigned)_mm_movemask_epi8(found);
-        unsigned above = (unsigned)_mm_movemask_epi8(bytes);
-        if (mask) {
-            *high |= above & ((mask & -mask) - 1);
-            return at + __builtin_ctz(mask);
-        }
-        *high |= above;
-    }
-#endif
-    for (; at < end && *at != '"' && *at != '\\' && (uint8_t)*at >= 0x20; at++)
-        *high |= (uint8_t)*at & 0x80;
-    return at;
-}
 
 /* Return the length of the escape at a backslash, or 0 if it is malformed. */
 static size_t escape_len(const char *at, const char *end)
@@ -52,23 +21,27 @@ static size_t escape_len(const char *at, const char *end)
     return 6;
 }
 
-const char *json_read_string(const char *at, const char *end, struct json_string *ret)
+/* Return the closing quote of a string; if it is malformed, the wrong character or escape. */
+static inline const char *string_end(const char *at, const char *end, struct json_string *ret)
 {
     const char *from = at;
     unsigned high = 0;
     ret->escaped = false;
     for (size_t len;; at += len) {
-        at = find_special(at, end, &high);
-        if (at < end && *at == '"')
+        at = json_special(at, end, &high);
+        if (at == end || *at != '\\' || !(len = escape_len(at, end)))
             break;
-        len = at < end && *at == '\\' ? escape_len(at, end) : 0;
-        if (!len)
-            return NULL;
         ret->escaped = true;
     }
     ret->raw = bytes_of(from, (size_t)(at - from));
     ret->ascii = !high;
-    return at + 1;
+    return at;
+}
+
+const char *json_read_string(const char *at, const char *end, struct json_string *ret)
+{
+    at = string_end(at, end, ret);
+    return at < end && *at == '"' ? at + 1 : NULL;
 }
 
 static unsigned code_unit(const uint8_t *at)
@@ -136,106 +109,167 @@ bool json_string_is(const struct json_string *string, struct bytes name)
 
 /* ---- values ---------------------------------------------------------------------------------- */
 
-static const char *skip_digits(const char *at, const char *end)
+/* The functions of this section return the end of what they have scanned, or NULL. They are inlined
+ * so that json_skip, whose `scan` is NULL, does not pay for tokens and error messages. */
+#define SCANNER static inline __attribute__((always_inline))
+
+SCANNER const char *fail(struct json_scan *scan, const char *at, const char *error)
 {
-    const char *from = at;
-    while (at < end && *at >= '0' && *at <= '9')
-        at++;
-    return at == from ? NULL : at;
+    if (scan) {
+        scan->error = error;
+        scan->error_at = at;
+    }
+    return NULL;
 }
 
-static const char *skip_number(const char *at, const char *end)
+SCANNER const char *token(struct json_scan *scan, const char *from, const char *to, bool escaped)
 {
-    at += *at == '-';
-    if (at < end && *at == '0')
+    if (to && scan && scan->token && !scan->token(scan, bytes_of(from, to - from), escaped))
+        return fail(scan, from, "the value is too large");
+    return to;
+}
+
+SCANNER const char *scan_string(const char *from, const char *end, struct json_scan *scan)
+{
+    struct json_string string;
+    const char *at = json_read_string(from + 1, end, &string);
+    if (at || !scan)
+        return token(scan, from, at, string.escaped);
+    at = (const char *)bytes_end(string.raw);
+    if (at == end || *at != '\\')
+        return fail(scan, at, "a control character in a string must be escaped");
+    if (++at == end || *at != 'u')
+        return fail(scan, at, "unknown escape after a backslash");
+    for (at++; at < end && hex_value((uint8_t)*at) >= 0;)
         at++;
-    else if (!(at = skip_digits(at, end)))
-        return NULL;
-    if (at < end && *at == '.' && !(at = skip_digits(at + 1, end)))
-        return NULL;
-    if (at < end && (*at == 'e' || *at == 'E')) {
+    return fail(scan, at, "\\u needs four hexadecimal digits");
+}
+
+SCANNER const char *scan_digits(
+    const char *from, const char *end, struct json_scan *scan, const char *error)
+{
+    const char *at = from;
+    while (at < end && *at >= '0' && *at <= '9')
+        at++;
+    return at == from ? fail(scan, at, error) : at;
+}
+
+SCANNER const char *scan_number(const char *from, const char *end, struct json_scan *scan)
+{
+    const char *digits = from + (*from == '-');
+    const char *at = scan_digits(digits, end, scan, "a value is expected");
+    if (at && *digits == '0' && at - digits > 1)
+        return fail(scan, at, "a number must not begin with 0");
+    if (at && at < end && *at == '.')
+        at = scan_digits(at + 1, end, scan, "a number needs digits after its point");
+    if (at && at < end && (*at == 'e' || *at == 'E')) {
         at++;
         at += at < end && (*at == '+' || *at == '-');
-        at = skip_digits(at, end);
+        at = scan_digits(at, end, scan, "a number needs digits in its exponent");
+    }
+    return token(scan, from, at, false);
+}
+
+SCANNER const char *scan_word(
+    const char *at, const char *end, struct json_scan *scan, const char *word)
+{
+    size_t len = strlen(word);
+    if ((size_t)(end - at) < len || memcmp(at, word, len) != 0)
+        return fail(scan, at, "a value is expected");
+    return token(scan, at, at + len, false);
+}
+
+SCANNER const char *scan_scalar(const char *at, const char *end, struct json_scan *scan)
+{
+    switch (*at) {
+    case '"': return scan_string(at, end, scan);
+    case 't': return scan_word(at, end, scan, "true");
+    case 'f': return scan_word(at, end, scan, "false");
+    case 'n': return scan_word(at, end, scan, "null");
+    default: return scan_number(at, end, scan);
+    }
+}
+
+/* Scan the name of a member, its colon and the space after it. */
+SCANNER const char *scan_name(const char *at, const char *end, struct json_scan *scan)
+{
+    if (at == end || *at != '"')
+        return fail(scan, at, "a name in quotes is expected");
+    if (!(at = scan_string(at, end, scan)))
+        return NULL;
+    at = json_space(at, end);
+    if (at == end || *at != ':')
+        return fail(scan, at, "a colon is expected after a name");
+    return json_space(at + 1, end);
+}
+
+/* Scan from the end of a value to the next one, and close the levels that end in between. */
+SCANNER const char *scan_gap(
+    const char *at, const char *end, struct json_scan *scan, const char *closing, size_t *depth)
+{
+    for (; at && *depth; --*depth) {
+        char close = closing[*depth - 1];
+        at = json_space(at, end);
+        if (at < end && *at == ',') {
+            at = json_space(at + 1, end);
+            return close == '}' ? scan_name(at, end, scan) : at;
+        }
+        if (at == end || *at != close)
+            return fail(
+                scan, at, close == '}' ? "a comma or } is expected" : "a comma or ] is expected");
+        at = token(scan, at, at + 1, false);
     }
     return at;
 }
 
-static const char *skip_word(const char *at, const char *end, const char *word)
+SCANNER const char *scan_value(
+    const char *at, const char *end, size_t depth_max, struct json_scan *scan)
 {
-    size_t len = strlen(word);
-    return (size_t)(end - at) >= len && memcmp(at, word, len) == 0 ? at + len : NULL;
+    char closing[JSON_DEPTH_CEILING]; /* the bracket that ends each open level */
+    size_t depth = 0;
+    do {
+        if (at >= end)
+            return fail(scan, at, "a value is expected");
+        if (*at != '{' && *at != '[') {
+            at = scan_gap(scan_scalar(at, end, scan), end, scan, closing, &depth);
+            continue;
+        }
+        if (depth == depth_max)
+            return fail(scan, at, "the value is nested too deeply");
+        char close = closing[depth++] = *at == '{' ? '}' : ']';
+        if (!token(scan, at, at + 1, false))
+            return NULL;
+        at = json_space(at + 1, end);
+        if (at < end && *at == close)
+            at = scan_gap(at, end, scan, closing, &depth);
+        else if (close == '}')
+            at = scan_name(at, end, scan);
+    } while (at && depth);
+    return at;
 }
 
-static const char *skip_simple(const char *at, const char *end)
+static const char *skip_value(const char *at, const char *end, size_t depth_max)
 {
-    struct json_string string;
-    switch (*at) {
-    case '"': return json_read_string(at + 1, end, &string);
-    case 't': return skip_word(at, end, "true");
-    case 'f': return skip_word(at, end, "false");
-    case 'n': return skip_word(at, end, "null");
-    case '-':
-    case '0':
-    case '1':
-    case '2':
-    case '3':
-    case '4':
-    case '5':
-    case '6':
-    case '7':
-    case '8':
-    case '9': return skip_number(at, end);
-    default: return NULL;
-    }
-}
-
-/* Skip the name of a member and its colon. */
-static const char *skip_name(const char *at, const char *end)
-{
-    struct json_string name;
-    if (at >= end || *at != '"' || !(at = json_read_string(at + 1, end, &name)))
-        return NULL;
-    at = json_space(at, end);
-    return at < end && *at == ':' ? json_space(at + 1, end) : NULL;
+    return scan_value(at, end, depth_max, NULL);
 }
 
 const char *json_skip(const char *at, const char *end)
 {
-    uint8_t objects[JSON_DEPTH_MAX]; /* whether each open level is an object */
-    size_t depth = 0;
-    while (at && at < end) {
-        if (*at == '{' || *at == '[') {
-            bool object = *at == '{';
-            if (depth == JSON_DEPTH_MAX)
-                return NULL;
-            objects[depth++] = object;
-            at = json_space(at + 1, end);
-            if (at < end && *at != (object ? '}' : ']')) {
-                at = object ? skip_name(at, end) : at;
-                continue; /* with the first value */
-            }
-        } else {
-            at = skip_simple(at, end);
-        }
-        /* After a value: close levels until another value follows. */
-        for (;;) {
-            if (!at || !depth)
-                return at;
-            at = json_space(at, end);
-            if (at >= end)
-                return NULL;
-            if (*at != (objects[depth - 1] ? '}' : ']'))
-                break;
-            at++;
-            depth--;
-        }
-        if (*at != ',')
-            return NULL;
-        at = json_space(at + 1, end);
-        at = objects[depth - 1] ? skip_name(at, end) : at;
-    }
-    return NULL;
+    return skip_value(at, end, JSON_DEPTH_MAX);
+}
+
+struct bytes json_scan(struct bytes text, size_t depth_max, struct json_scan *scan)
+{
+    CHECK(depth_max <= JSON_DEPTH_CEILING && text.data);
+    const char *end = (const char *)bytes_end(text), *at = json_space((const char *)text.data, end);
+    const char *after = scan_value(at, end, depth_max, scan);
+    if (after && json_space(after, end) == end)
+        return bytes_of(at, (size_t)(after - at));
+    if (after)
+        (void)fail(scan, json_space(after, end), "unexpected text after the value");
+    else if (scan->error_at == end)
+        scan->error = "the text ends too early";
+    return bytes_of(NULL, 0);
 }
 
 struct bytes json_value(struct bytes text)
@@ -250,7 +284,7 @@ struct bytes json_value(struct bytes text)
 
 bool json_open(struct json_iter *iter, struct bytes text)
 {
-    *iter = (struct json_iter){ 0 };
+    *iter = (struct json_iter){ .depth_max = JSON_DEPTH_MAX };
     if (!text.len || (text.data[0] != '{' && text.data[0] != '['))
         return false;
     iter->object = text.data[0] == '{';
@@ -280,7 +314,7 @@ bool json_next(struct json_iter *iter, struct json_string *ret_name, struct byte
             return false;
         at = json_space(at + 1, end);
     }
-    const char *after = at < end ? json_skip(at, end) : NULL;
+    const char *after = skip_value(at, end, iter->depth_max);
     if (!after)
         return false;
     *ret_value = bytes_of(at, (size_t)(after - at));
@@ -288,87 +322,4 @@ bool json_next(struct json_iter *iter, struct json_string *ret_name, struct byte
     iter->started = true;
     iter->failed = false;
     return true;
-}
-
-/* ---- writing --------------------------------------------------------------------------------- */
-
-size_t json_plain_len(struct bytes text)
-{
-    const char *from = (const char *)text.data;
-    unsigned high = 0;
-    return (size_t)(find_special(from, from + text.len, &high) - from);
-}
-
-size_t json_escape(uint8_t c, uint8_t to[JSON_ESCAPE_SIZE_MAX])
-{
-    static const char letters[] = "\"\"\\\\\bb\ff\nn\rr\tt"; /* pairs: character, letter */
-    static const char hex[] = "0123456789abcdef";
-    to[0] = '\\';
-    for (size_t i = 0; i < sizeof(letters) - 1; i += 2) {
-        if ((uint8_t)letters[i] == c) {
-            to[1] = (uint8_t)letters[i + 1];
-            return 2;
-        }
-    }
-    memcpy(to + 1, "u00", 3);
-    to[4] = (uint8_t)hex[c >> 4];
-    to[5] = (uint8_t)hex[c & 15];
-    return 6;
-}
-
-void json_write_string(struct out *out, struct bytes text)
-{
-    CHECK(text.data || !text.len);
-    *out_add(out, 1) = '"';
-    while (text.len) {
-        size_t plain = json_plain_len(text);
-        out_bytes(out, text.data, plain);
-        text = bytes_of(text.data + plain, text.len - plain);
-        if (!text.len)
-            break;
-        uint8_t escape[JSON_ESCAPE_SIZE_MAX];
-        out_bytes(out, escape, json_escape(text.data[0], escape));
-        text = bytes_of(text.data + 1, text.len - 1);
-    }
-    *out_add(out, 1) = '"';
-}
-
-void json_write_int(struct out *out, int64_t value)
-{
-    uint8_t *text = out_add(out, SHORTEST_SIZE_MAX);
-    size_t sign = value < 0;
-    uint64_t size = sign ? 0 - (uint64_t)value : (uint64_t)value;
-    text[0] = '-';
-    out->len -= SHORTEST_SIZE_MAX - sign - shortest_uint(size, text + sign);
-}
-
-void json_write_double(struct out *out, double value)
-{
-    if (!isfinite(value)) {
-        out_text(out, "null");
-        return;
-    }
-    size_t len = shortest_double(value, out_add(out, SHORTEST_SIZE_MAX));
-    out->len -= SHORTEST_SIZE_MAX - len;
-    if (fabs(value) < SHORTEST_PLAIN_END && value == (double)(int64_t)value)
-        out_text(out, ".0"); /* so that it is no BIGINT */
-}
-
-void json_write_compact(struct out *out, struct bytes value)
-{
-    const char *at = (const char *)value.data, *end = (const char *)bytes_end(value);
-    struct json_string string;
-    while (at < end) {
-        const char *from = at;
-        if (*at == '"') {
-            at = json_read_string(at + 1, end, &string);
-            CHECK(at);
-        } else {
-            while (
-                at < end && *at != '"' && *at != ' ' && *at != '\n' && *at != '\t' && *at != '\r')
-                at++;
-        }
-        out_bytes(out, from, (size_t)(at - from));
-        at = json_space(at, end);
-    }
 }

@@ -1,8 +1,8 @@
 /*
- * json.h - reads JSON texts in place, and writes strings and numbers.
+ * json.h - scans JSON texts (RFC 8259) in place. Includes the writer, json_write.h.
  *
- * Every text is checked completely, also the parts that nothing needs (RFC 8259, with at most
- * JSON_DEPTH_MAX levels). Only the UTF-8 of strings is checked later, when a string is used.
+ * The scanner checks all of a text, also the parts that the caller skips. It does not check that
+ * strings are UTF-8: the caller does that for those that it uses.
  */
 #ifndef PROTOCOL_FORMATS_JSON_JSON_H
 #define PROTOCOL_FORMATS_JSON_JSON_H
@@ -11,10 +11,11 @@
 #include <stdint.h>
 
 #include "protocol/base/bytes.h"
+#include "protocol/formats/json/json_write.h"
 
 enum {
-    JSON_DEPTH_MAX = 256, /* a schema needs four levels for each level of the data */
-    JSON_ESCAPE_SIZE_MAX = 6,
+    JSON_DEPTH_MAX = 256, /* the usual limit; a schema needs four levels for each of the data */
+    JSON_DEPTH_CEILING = 2048, /* the highest limit that a caller can ask for, as in jansson */
 };
 
 /* A string between its quotes. */
@@ -39,33 +40,31 @@ static inline const char *json_space(const char *at, const char *end)
 /* Return the value without the space around it; null if the text is not one JSON value. */
 struct bytes json_value(struct bytes text);
 
+/* Receives the details of json_scan. */
+struct json_scan {
+    /* If not NULL, is called for each bracket, name and scalar, as it stands in the text. `escaped`
+     * is true for a string with escapes. Returns false to end the scan with an error. */
+    bool (*token)(struct json_scan *scan, struct bytes text, bool escaped);
+    const char *error, *error_at; /* what is wrong, and where in the text */
+};
+/* Return the same as json_value, for at most `depth_max` levels of arrays and objects. */
+struct bytes json_scan(struct bytes text, size_t depth_max, struct json_scan *scan);
+
 /* Visits the members of an object or the elements of an array. */
 struct json_iter {
     const char *at, *end;
+    size_t depth_max;             /* for each value; can be changed after json_open */
     bool object, started, failed; /* failed: the text is malformed */
 };
 /* Begin with the value `text`. Returns false if it is neither an object nor an array. */
 bool json_open(struct json_iter *iter, struct bytes text);
-/* Find the next one. `ret_name` gets the name of a member. Returns false at the end and if the text
- * is malformed. */
+/* Find the next member or element. `ret_name` gets the name of a member. Returns false at the end
+ * and if the text is malformed. */
 bool json_next(struct json_iter *iter, struct json_string *ret_name, struct bytes *ret_value);
 /* Return whether the string is `name`. */
 bool json_string_is(const struct json_string *string, struct bytes name);
 /* Copy a string without its escapes to `to`, which has room for raw.len bytes. Returns the length.
  * A surrogate without a partner becomes U+FFFD. */
 size_t json_unescape(struct bytes raw, char *to);
-
-/* Return how many of the first bytes of a string need no escape. */
-size_t json_plain_len(struct bytes text);
-/* Write the escape of a character that needs one. Return its length. */
-size_t json_escape(uint8_t c, uint8_t to[JSON_ESCAPE_SIZE_MAX]);
-
-/* Append a string with quotes and escapes. */
-void json_write_string(struct out *out, struct bytes text);
-void json_write_int(struct out *out, int64_t value);
-/* Append the shortest number that reads back as the same. NaN and infinities become null. */
-void json_write_double(struct out *out, double value);
-/* Append a value without the space between its parts. It must be valid. */
-void json_write_compact(struct out *out, struct bytes value);
 
 #endif

@@ -8,13 +8,14 @@
 #include "protocol/formats/output.h"
 
 struct json_reader {
-    const char *at, *end;
-    struct json_values *into;
+    struct json_scan scan;
+    struct json_values into;
     size_t strings_len, strings_size;
-    int depth;
+    /* The index of the innermost open array or object. Until that is closed, its `size` holds the
+     * index of the one around it. */
+    uint32_t open;
+    bool no_memory;
 };
-
-static int read_value(struct json_reader *reader);
 
 void json_values_done(struct json_values *values)
 {
@@ -23,135 +24,83 @@ void json_values_done(struct json_values *values)
     *values = (struct json_values){ 0 };
 }
 
-/* Skip white space and return the next character, or 0 at the end. */
-static char peek(struct json_reader *reader)
+static bool add_value(struct json_reader *reader, enum json_kind kind, struct bytes text)
 {
-    reader->at = json_space(reader->at, reader->end);
-    return reader->at < reader->end ? *reader->at : 0;
-}
-
-static int add_value(struct json_reader *reader, enum json_kind kind, struct bytes text)
-{
-    struct json_values *into = reader->into;
+    struct json_values *into = &reader->into;
     if (into->count == into->capacity) {
         size_t capacity = into->capacity ? into->capacity * 2 : 32;
         if (into->count >= JSON_VALUES_MAX)
-            return -EBADMSG;
-        struct json_value *values =
-            mem_try_realloc(into->values, capacity * sizeof(struct json_value));
-        if (!values)
-            return -ENOMEM;
+            return false;
+        struct json_value *values = mem_try_realloc(into->values, capacity * sizeof(*values));
+        if ((reader->no_memory = !values))
+            return false;
         into->values = values;
         into->capacity = capacity;
     }
     into->values[into->count++] = (struct json_value){ kind, 1, text };
-    return 0;
+    return true;
 }
 
-/* Read a number, true, false or null. */
-static int read_simple(struct json_reader *reader, enum json_kind kind)
+static bool add_escaped(struct json_reader *reader, struct bytes raw)
 {
-    const char *from = reader->at,
-               *after = from < reader->end ? json_skip(from, reader->end) : NULL;
-    if (!after)
-        return -EBADMSG;
-    reader->at = after;
-    return add_value(reader, kind, bytes_of(from, (size_t)(after - from)));
-}
-
-static int read_string(struct json_reader *reader)
-{
-    struct json_values *into = reader->into;
-    struct json_string string;
-    reader->at = json_read_string(reader->at + 1, reader->end, &string);
-    if (!reader->at)
-        return -EBADMSG;
-    if (!string.escaped)
-        return add_value(reader, JSON_IS_STRING, string.raw);
+    struct json_values *into = &reader->into;
     if (!into->strings) /* no string is longer without its escapes */
         into->strings = mem_try_alloc(reader->strings_size);
-    if (!into->strings)
-        return -ENOMEM;
+    if ((reader->no_memory = !into->strings))
+        return false;
     uint8_t *text = into->strings + reader->strings_len;
-    size_t len = json_unescape(string.raw, (char *)text);
+    size_t len = json_unescape(raw, (char *)text);
     reader->strings_len += len;
     return add_value(reader, JSON_IS_STRING, bytes_of(text, len));
 }
 
-/* Read the name of a member and the colon. */
-static int read_name(struct json_reader *reader)
+static bool open_level(struct json_reader *reader, enum json_kind kind, struct bytes bracket)
 {
-    int status = peek(reader) == '"' ? read_string(reader) : -EBADMSG;
-    if (status)
-        return status;
-    if (peek(reader) != ':')
-        return -EBADMSG;
-    reader->at++;
-    return 0;
+    uint32_t index = (uint32_t)reader->into.count;
+    if (!add_value(reader, kind, bracket))
+        return false;
+    reader->into.values[index].size = reader->open;
+    reader->open = index;
+    return true;
 }
 
-/* Read an array or an object. */
-static int read_items(struct json_reader *reader, enum json_kind kind)
+static void close_level(struct json_reader *reader, struct bytes bracket)
 {
-    const char *from = reader->at++;
-    char close = kind == JSON_IS_ARRAY ? ']' : '}';
-    size_t index = reader->into->count;
-    int status = add_value(reader, kind, bytes_of(from, 0));
-    if (++reader->depth > JSON_DEPTH_MAX)
-        status = -EBADMSG;
-    bool more = peek(reader) != close;
-    while (!status && more) {
-        status = kind == JSON_IS_OBJECT ? read_name(reader) : 0;
-        if (!status)
-            status = read_value(reader);
-        if (status)
-            break;
-        more = peek(reader) == ',';
-        if (more)
-            reader->at++;
-        else if (peek(reader) != close)
-            status = -EBADMSG;
-    }
-    if (status)
-        return status;
-    reader->at++;
-    reader->depth--;
-    struct json_value *value = &reader->into->values[index];
-    value->size = (uint32_t)(reader->into->count - index);
-    value->text.len = (size_t)(reader->at - from);
-    return 0;
+    struct json_value *value = &reader->into.values[reader->open];
+    uint32_t outer = value->size;
+    value->size = (uint32_t)reader->into.count - reader->open;
+    value->text.len = (size_t)(bracket.data + 1 - value->text.data);
+    reader->open = outer;
 }
 
-static int read_value(struct json_reader *reader)
+static bool add_token(struct json_scan *scan, struct bytes text, bool escaped)
 {
-    switch (peek(reader)) {
-    case '{': return read_items(reader, JSON_IS_OBJECT);
-    case '[': return read_items(reader, JSON_IS_ARRAY);
-    case '"': return read_string(reader);
-    case 'n': return read_simple(reader, JSON_IS_NULL);
-    case 't': return read_simple(reader, JSON_IS_TRUE);
-    case 'f': return read_simple(reader, JSON_IS_FALSE);
-    default: return read_simple(reader, JSON_IS_NUMBER);
+    struct json_reader *reader = container_of(scan, struct json_reader, scan);
+    switch (text.data[0]) {
+    case '"':
+        text = bytes_of(text.data + 1, text.len - 2);
+        return escaped ? add_escaped(reader, text) : add_value(reader, JSON_IS_STRING, text);
+    case '{': return open_level(reader, JSON_IS_OBJECT, text);
+    case '[': return open_level(reader, JSON_IS_ARRAY, text);
+    case '}':
+    case ']': close_level(reader, text); return true;
+    case 'n': return add_value(reader, JSON_IS_NULL, text);
+    case 't': return add_value(reader, JSON_IS_TRUE, text);
+    case 'f': return add_value(reader, JSON_IS_FALSE, text);
+    default: return add_value(reader, JSON_IS_NUMBER, text);
     }
 }
 
 int json_values_read(struct bytes text, struct json_values *ret)
 {
-    struct json_values values = { 0 };
-    struct json_reader reader = { .at = (const char *)text.data,
-        .end = (const char *)bytes_end(text),
-        .into = &values,
-        .strings_size = text.len };
+    struct json_reader reader = { .scan.token = add_token, .strings_size = text.len };
     if (!text.len || text.len > FORMATS_LEN_MAX || !bytes_utf8(text))
         return -EBADMSG;
-    int status = read_value(&reader);
-    if (!status && json_space(reader.at, reader.end) < reader.end)
-        status = -EBADMSG;
-    if (status) {
-        json_values_done(&values);
-        return status;
+    if (!json_scan(text, JSON_DEPTH_MAX, &reader.scan).data) {
+        json_values_done(&reader.into);
+        return reader.no_memory ? -ENOMEM : -EBADMSG;
     }
-    *ret = values;
+    *ret = reader.into;
     return 0;
 }
 

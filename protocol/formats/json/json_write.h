@@ -1,11 +1,24 @@
 /*
- * json_write.h - appends JSON values to an output (output.h). The caller writes commas, colons and
- * brackets.
+ * json_write.h - writes JSON values. The caller writes commas, colons and brackets.
+ *
+ * json_write_* append to a buffer without a limit. json_add_* append to a limited output
+ * (output.h), for data that comes from records.
  */
 #ifndef PROTOCOL_FORMATS_JSON_JSON_WRITE_H
 #define PROTOCOL_FORMATS_JSON_JSON_WRITE_H
 
 #include "protocol/formats/output.h"
+
+/* Append a string with quotes and escapes. */
+void json_write_string(struct out *out, struct bytes text);
+/* Do the same, but use short escapes such as \n only for the control characters in `shortened`, and
+ * \u00XX for the others. */
+void json_write_quoted(struct out *out, struct bytes text, const char *shortened);
+void json_write_int(struct out *out, int64_t value);
+/* Append the shortest number that reads back as the same. NaN and infinities become null. */
+void json_write_double(struct out *out, double value);
+/* Append a valid value without the space between its parts. */
+void json_write_compact(struct out *out, struct bytes value);
 
 bool json_add_bool(struct output *json, bool value);
 bool json_add_int(struct output *json, int64_t value);

@@ -262,3 +262,19 @@ TEST(client_record, refuses_an_invalid_format)
     cr_assert_null(record_format_create(many, error, sizeof(error)));
     cr_assert(strstr(error, "too many") != NULL, "%s", error);
 }
+
+TEST(client_record, copies_a_value_with_thousands_of_levels)
+{
+    enum { DEPTH = 2047 };
+    struct out line = { 0 };
+    struct read read;
+
+    out_text(&line, "{\"value\":");
+    memset(out_add(&line, DEPTH), '[', DEPTH);
+    memset(out_add(&line, DEPTH), ']', DEPTH);
+    out_bytes(&line, "}", sizeof("}"));
+    cr_assert_eq(read_text(&read, (const char *)line.data)->result, 0, "%s", read.error);
+    cr_assert_eq(read.record.value.len, (size_t)2 * DEPTH);
+    arena_done(&read.arena);
+    out_done(&line);
+}
