@@ -50,7 +50,7 @@ void check_failed(const char *file, int line, const char *text)
         if (scope->failing)
             scope->failing(scope);
     }
-    while (!atomic_load(&scope->failed)) /* another thread fills the text */
+    while (!atomic_load(&scope->failed)) /* wait until the other thread has written the reason */
         (void)sched_yield();
     leave();
 }

@@ -10,7 +10,7 @@
 #include "protocol/base/mem.h"
 #include "protocol/base/scope.h"
 
-/* What a thread of a scope begins with. */
+/* The arguments for a new thread that belongs to a scope. */
 struct beginning {
     struct scope *scope;
     void *(*run)(void *context);

@@ -12,11 +12,11 @@
 
 enum {
     COLUMNS_LEN_MAX = 1 << 20,
-    COLUMNS_DEPTH_MAX = 24,          /* of nested types; deeper ones are VARCHAR */
-    COLUMNS_DECIMAL_DIGITS_MAX = 18, /* of a DECIMAL; longer numbers are VARCHAR */
+    COLUMNS_DEPTH_MAX = 24,          /* levels of nesting; deeper types become VARCHAR */
+    COLUMNS_DECIMAL_DIGITS_MAX = 18, /* decimals with more digits become VARCHAR */
 };
 
-/* A type that is being described. Those around it follow by `parent`. */
+/* A type that is being described. `parent` is the type that contains it. */
 struct columns_type {
     const struct columns_type *parent;
     const void *type;
@@ -31,7 +31,7 @@ struct columns {
 
 /* Begin to describe a type that contains others. Returns false if it must be VARCHAR. */
 static inline bool columns_enter(
-    struct columns *columns, struct columns_type *place, const void *type)
+    struct columns *columns, struct columns_type *level, const void *type)
 {
     if (columns->depth == COLUMNS_DEPTH_MAX || columns->text->len > columns->len_max)
         return false;
@@ -39,14 +39,14 @@ static inline bool columns_enter(
         if (outer->type == type)
             return false;
     }
-    *place = (struct columns_type){ columns->types, type };
-    columns->types = place;
+    *level = (struct columns_type){ columns->types, type };
+    columns->types = level;
     columns->depth++;
     return true;
 }
-static inline void columns_leave(struct columns *columns, const struct columns_type *place)
+static inline void columns_leave(struct columns *columns, const struct columns_type *level)
 {
-    columns->types = place->parent;
+    columns->types = level->parent;
     columns->depth--;
 }
 

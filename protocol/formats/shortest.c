@@ -18,7 +18,7 @@
 __extension__ typedef unsigned __int128 uint128;
 
 enum {
-    POINT_MIN = -3, /* the decimal point may be at most so many digits before the first digit */
+    POINT_MIN = -3, /* a lower position of the decimal point needs an exponent */
     POINT_MAX = 16,
 };
 
@@ -113,7 +113,7 @@ static size_t write_plain(const uint8_t *digits, int count, int point, uint8_t *
 static size_t write_digits(struct digits number, uint8_t *to)
 {
     uint8_t digits[20] = { 0 }, *at = to;
-    if (number.digits % 100000000 == 0) /* a short decimal has many zeros here */
+    if (number.digits % 100000000 == 0) /* remove trailing zeros in large steps first */
         number = (struct digits){ number.digits / 100000000, number.exponent + 8 };
     int count = (int)shortest_uint(number.digits, digits);
     int point = count + number.exponent;

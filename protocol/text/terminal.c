@@ -109,7 +109,7 @@ void terminal_json(struct bytes json)
         if (json.data[at] >= ' ' && json.data[at] <= '~')
             continue;
         struct terminal_character one = terminal_character(bytes_of(json.data + at, json.len - at));
-        if (!one.printable && one.code >= ' ') { /* so it is in a string */
+        if (!one.printable && one.code >= ' ') { /* valid JSON has these only in strings */
             (void)terminal_data(bytes_of(json.data + from, at - from));
             terminal_print("\\u%04x", one.code);
             from = at + one.len;

@@ -3,7 +3,7 @@
 
 #include "protocol/base/bytes.h"
 
-/* The most bytes between "://" and the '@' if blanks are among them. */
+/* The limit for the bytes between "://" and the '@', if they contain blanks. */
 enum { BLANK_PASSWORD_MAX = 256 };
 
 /* The text is read at `from` and written at `to`, which is never behind it. */
@@ -27,7 +27,8 @@ static void hide(struct hiding *hiding, size_t len)
     hiding->from += len;
 }
 
-/* Return the length of the rest of a URL. It ends at a blank, or with its string in SQL. */
+/* Return the length of the rest of a URL. It ends at a blank, or at the closing quote of an SQL
+ * string. */
 static size_t url_length(const char *text)
 {
     size_t len = 0;
@@ -83,7 +84,7 @@ static bool names_secret(const char *name, size_t len)
 /* Hide the secret parameters up to the end of a URL, or to the next "://" in a list of them. */
 static void hide_parameters(struct hiding *hiding, const char *end)
 {
-    const char *name = NULL; /* of the parameter that is being read, in the result */
+    const char *name = NULL; /* the current parameter's name, in the result */
     while (hiding->from < end && strncmp(hiding->from, "://", 3) != 0) {
         char c = *hiding->from;
         keep(hiding, 1);

@@ -39,18 +39,17 @@ void avro_schema_free(struct avro_schema *schema);
 /* Append a record as JSON. Returns 0; -EBADMSG if the data does not fit the schema, has bytes left
  * over or exceeds a limit (output.h); -ENOMEM. After an error `json` has its old length. */
 int avro_to_json(const struct avro_schema *schema, struct bytes data, struct out *json) MUST_CHECK;
-/* The same for the fields with wanted[i] only; NULL: all. */
+/* Do the same, but only for the fields i with wanted[i]. NULL means all fields. */
 int avro_fields_to_json(const struct avro_schema *schema, struct bytes data, const bool *wanted,
     struct out *json) MUST_CHECK;
-/* Return what `wants` returns for each field of the record, or NULL if the schema is none. The
- * caller frees it with mem_free. */
+/* Call `wants` for each field of the record, and return the array of the results. Returns NULL if
+ * the schema is not a record. The caller frees the array with mem_free. */
 bool *avro_wanted(const struct avro_schema *schema, bool (*wants)(void *context, struct bytes name),
     void *context);
 /* Append the default values of the record's fields as members of a JSON object, each with a comma
  * after it: "a":1,"b":null, - Returns 0 or -ENOMEM. */
 int avro_defaults_to_json(const struct avro_schema *schema, struct out *json) MUST_CHECK;
-/* Return the name of a field that a record must have, but for which `has` returns false; null if
- * there is none. */
+/* Return the name of a required field for which `has` returns false, or null if there is none. */
 struct bytes avro_missing(
     const struct avro_schema *schema, bool (*has)(void *context, struct bytes name), void *context);
 /* Append a record in binary. Returns 0; -EINVAL with a message in `error` that names the field;
@@ -58,9 +57,9 @@ struct bytes avro_missing(
 int avro_from_json(const struct avro_schema *schema, struct bytes json, struct out *data,
     char *error, size_t error_size) MUST_CHECK;
 
-/* Append the fields as SQL columns: "id" BIGINT, "tags" ARRAY<VARCHAR>. A type that contains itself
- * is VARCHAR there, and its value JSON; so is a union of types that differ. Appends nothing if the
- * schema is no record. */
+/* Append the fields as SQL columns: "id" BIGINT, "tags" ARRAY<VARCHAR>. Recursive types and unions
+ * of different types become VARCHAR columns that hold JSON. Appends nothing if the schema is not a
+ * record. */
 void avro_columns(const struct avro_schema *schema, struct out *text);
 
 #endif

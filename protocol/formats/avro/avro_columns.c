@@ -17,8 +17,8 @@ static void write_struct(struct columns *columns, const struct avro_type *type)
 /* Write a type that contains others. */
 static void write_nested(struct columns *columns, const struct avro_type *type)
 {
-    struct columns_type place;
-    if (type->count == 0 || !columns_enter(columns, &place, type)) {
+    struct columns_type level;
+    if (type->count == 0 || !columns_enter(columns, &level, type)) {
         out_text(columns->text, "VARCHAR");
         return;
     }
@@ -29,7 +29,7 @@ static void write_nested(struct columns *columns, const struct avro_type *type)
         write_type(columns, type->fields[0].type);
         out_text(columns->text, ">");
     }
-    columns_leave(columns, &place);
+    columns_leave(columns, &level);
 }
 
 /* Write the type of a union: that of its branches, apart from null, if they have the same one. */
@@ -95,12 +95,12 @@ void avro_columns(const struct avro_schema *schema, struct out *text)
 {
     const struct avro_type *type = avro_record(schema);
     struct columns columns = { .text = text, .len_max = text->len + COLUMNS_LEN_MAX };
-    struct columns_type place;
-    if (!type || !columns_enter(&columns, &place, type))
+    struct columns_type level;
+    if (!type || !columns_enter(&columns, &level, type))
         return;
     for (size_t i = 0; i < type->count; i++) {
         columns_name(&columns, type->fields[i].name, i);
         write_type(&columns, type->fields[i].type);
     }
-    columns_leave(&columns, &place);
+    columns_leave(&columns, &level);
 }

@@ -13,7 +13,7 @@
 #include "protocol/formats/iso_time.h"
 #include "protocol/formats/uuid_text.h"
 
-enum { EMPTY_ITEMS_MAX = 1000 }; /* in one block */
+enum { EMPTY_ITEMS_MAX = 1000 }; /* limit for a block of items that take no bytes */
 
 struct avro_reader {
     const uint8_t *at, *end;
@@ -177,8 +177,8 @@ static bool read_item(struct avro_reader *reader, const struct avro_type *type)
     return read_value(reader, type->fields[0].type) && output_byte(&reader->json, ',');
 }
 
-/* Read an array or a map: blocks of items, each with its count in front. After a negative count
- * stands the size of the block in bytes. */
+/* Read an array or a map: blocks of items, each preceded by its count. A negative count is followed
+ * by the size of the block in bytes. */
 static bool read_blocks(struct avro_reader *reader, const struct avro_type *type)
 {
     struct output *json = &reader->json;
@@ -192,8 +192,8 @@ static bool read_blocks(struct avro_reader *reader, const struct avro_type *type
             return json_close(json, type->kind == AVRO_MAP ? '}' : ']');
         if (count < 0 && !varlong_read(&reader->at, reader->end, &size))
             return false;
-        /* Only items that take no bytes can be more than the bytes that are left. A
-         * record has few of them, so refuse a huge count at once. */
+        /* The count can exceed the remaining bytes only if the items take no bytes, as null does.
+         * Real records have few such items, so refuse a huge count at once. */
         uint64_t items = count < 0 ? -(uint64_t)count : (uint64_t)count;
         if (items > EMPTY_ITEMS_MAX && items > (uint64_t)(reader->end - reader->at))
             return false;

@@ -102,7 +102,7 @@ static int find_primitive(struct bytes name)
     return -1;
 }
 
-/* Set what a logical type changes. An unknown or invalid one is ignored, as the specification
+/* Apply the attribute logicalType. An unknown or invalid one is ignored, as the specification
  * demands. */
 static void set_logical(struct avro_type *type, const struct json_value *json)
 {
@@ -143,7 +143,7 @@ static void set_logical(struct avro_type *type, const struct json_value *json)
     }
 }
 
-/* Create a record, an enum or a fixed, and enter its name. */
+/* Create a record, an enum or a fixed, and register its name. */
 static int create_named(struct avro_parser *parser, enum avro_kind kind,
     const struct json_value *json, struct bytes space, struct avro_type **ret)
 {
@@ -374,7 +374,7 @@ static int encode_defaults(struct avro_schema *schema, struct avro_type *record,
     return 0;
 }
 
-/* Encode the defaults of a text, whose JSON is then no longer needed. */
+/* Encode all defaults of a schema text. After that, its JSON can be freed. */
 static int finish_defaults(struct avro_schema *schema)
 {
     size_t count = 1;

@@ -27,7 +27,7 @@ enum avro_kind {
 enum avro_logical {
     AVRO_PLAIN,
     AVRO_DECIMAL,   /* bytes, fixed */
-    AVRO_UUID,      /* fixed; as a string it is plain */
+    AVRO_UUID,      /* fixed; a UUID in a string needs no conversion */
     AVRO_DATE,      /* int */
     AVRO_TIME,      /* int, long */
     AVRO_TIMESTAMP, /* long */
@@ -41,7 +41,7 @@ struct avro_field {
     struct bytes key; /* a field's name as JSON, with a colon */
     struct avro_type *type;
     const struct json_value *default_json; /* valid only while the schema is read */
-    struct bytes default_data; /* its encoding; null if there is none or it does not fit the type */
+    struct bytes default_data; /* the default in binary; null if it is missing or invalid */
 };
 
 struct avro_type {
@@ -61,7 +61,7 @@ struct avro_type {
 struct avro_schema {
     struct arena arena;
     struct avro_type *root;
-    struct avro_type *newest; /* record; the others follow by `older` */
+    struct avro_type *newest; /* the head of the list of records, linked by `older` */
 };
 
 /* Return the branch of a union that is null, or -1. */
@@ -74,7 +74,8 @@ static inline int avro_null_branch(const struct avro_type *type)
     return -1;
 }
 
-/* Return the record that the values of a schema are, apart from null; or NULL. */
+/* Return the record type at the top of a schema, which may be in a union with null. Returns NULL if
+ * there is none. */
 static inline const struct avro_type *avro_record(const struct avro_schema *schema)
 {
     const struct avro_type *type = schema->root;

@@ -121,7 +121,7 @@ static int write_real(
                                                              : bytes_of(&number, sizeof(number))));
 }
 
-/* Write a decimal as bytes, or as a fixed, which repeats the sign in front. */
+/* Write a decimal as bytes, or as a fixed, which is sign-extended to its size. */
 static int write_decimal(
     struct avro_writer *writer, const struct avro_type *type, const struct json_value *value)
 {
@@ -177,7 +177,7 @@ static int write_binary(
     uint8_t *at = output_room(&writer->data, value->text.len + UUID_SIZE + VARLONG_SIZE_MAX);
     if (!at)
         return written(writer, false);
-    /* Convert to the place after the longest length, then move the bytes. */
+    /* Decode behind room for the longest length prefix, then move the bytes. */
     uint8_t *bytes = at + VARLONG_SIZE_MAX;
     if (type->logical == AVRO_UUID && uuid_text_read(value->text, bytes))
         len = UUID_SIZE;
@@ -257,10 +257,10 @@ static int write_missing(struct avro_writer *writer, const struct avro_field *fi
 static int write_field(struct avro_writer *writer, const struct avro_field *field,
     struct bytes name, const struct json_value *value)
 {
-    struct record_place place = { writer->error.place, name };
-    writer->error.place = &place;
+    struct record_path path = { writer->error.path, name };
+    writer->error.path = &path;
     int status = value ? write_value(writer, field->type, value) : write_missing(writer, field);
-    writer->error.place = place.parent;
+    writer->error.path = path.parent;
     return status;
 }
 
@@ -274,7 +274,7 @@ static bool has_field(const struct avro_type *type, struct bytes name)
     return false;
 }
 
-/* Report a member that is no field, or that another one of the same name hides. */
+/* Report a member that is not in the schema or is a duplicate. */
 static int report_unused(
     struct avro_writer *writer, const struct avro_type *type, const struct json_value *value)
 {
@@ -334,8 +334,7 @@ static int write_blocks(
 /* How well a value suits a branch of a union. */
 enum suits { SUITS_NOT, SUITS_CONVERTED, SUITS, SUITS_EXACTLY };
 
-/* Return whether an object has no members but fields of this record, and those that it must
- * have. */
+/* Return whether an object has all required fields of this record, and no unknown members. */
 static bool suits_record(const struct avro_type *type, const struct json_value *value)
 {
     const struct json_value *from = value + 1;

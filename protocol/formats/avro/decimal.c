@@ -37,7 +37,7 @@ static struct magnitude read_bytes(struct bytes number, bool negative)
     return value;
 }
 
-/* Divide by PIECE and return the rest. */
+/* Divide by PIECE and return the remainder. */
 static uint32_t take_piece(struct magnitude *value)
 {
     uint64_t rest = 0;
@@ -92,7 +92,7 @@ bool decimal_to_json(struct output *json, struct bytes number, int scale)
     return true;
 }
 
-/* Multiply by ten and add a digit. There must be room. */
+/* Multiply by ten and add a digit. The result must fit into the words. */
 static void add_digit(struct magnitude *value, uint32_t digit)
 {
     uint64_t carry = digit;

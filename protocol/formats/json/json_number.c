@@ -8,7 +8,7 @@
 #include "protocol/text/c_locale.h"
 
 enum {
-    EXPONENT_MAX = 1000 * 1000 * 1000, /* larger ones are cut to it */
+    EXPONENT_MAX = 1000 * 1000 * 1000, /* larger exponents are clamped */
     EXACT_DIGITS_MAX = 18,             /* numbers with so many digits fit a uint64_t */
     EXACT_POWER_MAX = 22,              /* 10^22 is the largest power of ten that a double has */
 };
@@ -18,7 +18,7 @@ static bool is_digit(const uint8_t *at, const uint8_t *end)
     return at < end && *at >= '0' && *at <= '9';
 }
 
-/* Read the exponent after its 'e'. Returns the place after it, or NULL. */
+/* Read the exponent after its 'e'. Returns its end, or NULL. */
 static const uint8_t *read_exponent(const uint8_t *at, const uint8_t *end, int64_t *ret)
 {
     int64_t exponent = 0;
@@ -74,7 +74,8 @@ static int magnitude(const struct json_number *number, uint64_t *ret)
 {
     uint64_t value = 0;
     bool point = memchr(number->digits.data, '.', number->digits.len);
-    int64_t left = (int64_t)number->digits.len - point + number->exponent; /* before the point */
+    int64_t left =
+        (int64_t)number->digits.len - point + number->exponent; /* digits before the point */
     for (size_t i = 0; i < number->digits.len; i++) {
         uint8_t c = number->digits.data[i];
         if (c == '.')
@@ -95,7 +96,7 @@ static int magnitude(const struct json_number *number, uint64_t *ret)
     return 0;
 }
 
-/* Split an integer into its sign and the rest. */
+/* Split an integer into its sign and its absolute value. */
 static int split_integer(const struct json_value *value, bool *negative, uint64_t *ret)
 {
     struct json_number number;
@@ -154,7 +155,7 @@ static bool convert_short(const struct json_number *number, double *ret)
     return true;
 }
 
-/* Let the C library convert a text. Its functions want a NUL at the end. */
+/* Convert with strtod or strtof, which need a NUL-terminated copy. */
 static int convert_long(struct bytes text, bool is_float, double *ret)
 {
     char short_text[64], *copy = short_text;
@@ -173,7 +174,7 @@ static int convert_long(struct bytes text, bool is_float, double *ret)
     return 0;
 }
 
-/* Read the names of the numbers that JSON does not have. */
+/* Read the strings "NaN", "Infinity" and "-Infinity". */
 static bool read_not_finite(const struct json_value *value, double *ret)
 {
     if (value->kind != JSON_IS_STRING)

@@ -36,7 +36,7 @@ struct json_value {
 struct json_values {
     struct json_value *values; /* the first one is the value of the whole text */
     size_t count, capacity;
-    uint8_t *strings; /* those that had escapes */
+    uint8_t *strings; /* unescaped copies of the strings with escapes */
 };
 
 /* Read a text. The values borrow from it. Free them with json_values_done. Returns 0; -EBADMSG if
@@ -44,7 +44,7 @@ struct json_values {
 int json_values_read(struct bytes text, struct json_values *ret) MUST_CHECK;
 void json_values_done(struct json_values *values);
 
-/* Return the place after a value and its contents, where the next value is if there is one. */
+/* Return the value that follows this one and its contents, or the end of their container. */
 static inline const struct json_value *json_after(const struct json_value *value)
 {
     return value + value->size;

@@ -124,7 +124,7 @@ bool json_add_uint(struct output *json, uint64_t value)
     return true;
 }
 
-/* Append a number that JSON does not have. */
+/* Append NaN or an infinity as a string, because JSON has no such numbers. */
 static bool json_add_not_finite(struct output *json, double value)
 {
     if (isnan(value))

@@ -5,9 +5,9 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-enum { SHOWN_VALUE_MAX = 40, SHOWN_NAME_MAX = 100, SHOWN_PLACES_MAX = 8 };
+enum { SHOWN_VALUE_MAX = 40, SHOWN_NAME_MAX = 100, SHOWN_LEVELS_MAX = 8 };
 
-/* Append to the text as far as it has room. */
+/* Append to the message, and truncate it if it is full. */
 static PRINTF_LIKE(3, 4) void append(
     const struct record_error *error, size_t *len, const char *format, ...)
 {
@@ -28,18 +28,18 @@ static int cut(struct bytes text, size_t max)
     return (int)len;
 }
 
-/* Begin the text with the place. Returns its length. */
+/* Begin the message with the path of the field. Returns its length. */
 static size_t begin(const struct record_error *error)
 {
-    const struct record_place *places[SHOWN_PLACES_MAX];
+    const struct record_path *levels[SHOWN_LEVELS_MAX];
     size_t count = 0, len = 0;
-    for (const struct record_place *place = error->place; place && count < SHOWN_PLACES_MAX;
-         place = place->parent)
-        places[count++] = place;
+    for (const struct record_path *path = error->path; path && count < SHOWN_LEVELS_MAX;
+         path = path->parent)
+        levels[count++] = path;
     append(error, &len, count ? "the field '" : "the record ");
     while (count-- > 0)
-        append(error, &len, "%.*s%s", cut(places[count]->name, SHOWN_NAME_MAX),
-            (const char *)places[count]->name.data, count ? "." : "' ");
+        append(error, &len, "%.*s%s", cut(levels[count]->name, SHOWN_NAME_MAX),
+            (const char *)levels[count]->name.data, count ? "." : "' ");
     return len;
 }
 
@@ -63,7 +63,7 @@ int record_error_expected(
 
 int record_error_unknown(struct record_error *error, struct bytes name)
 {
-    struct record_place place = { error->place, name };
-    struct record_error inner = { error->text, error->size, &place };
+    struct record_path path = { error->path, name };
+    struct record_error inner = { error->text, error->size, &path };
     return record_error_set(&inner, "is not in the schema");
 }

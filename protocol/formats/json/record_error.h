@@ -8,24 +8,24 @@
 
 #include "protocol/formats/json/json_read.h"
 
-/* A field that is being converted. Those around it follow by `parent`. */
-struct record_place {
-    const struct record_place *parent;
+/* The path of the field that is being converted. `parent` is the field that contains it. */
+struct record_path {
+    const struct record_path *parent;
     struct bytes name;
 };
 
 struct record_error {
     char *text;
     size_t size;
-    const struct record_place *place; /* NULL outside of all fields */
+    const struct record_path *path; /* NULL outside of all fields */
 };
 
-/* Write "the field 'PLACE' PROBLEM". Returns -EINVAL. */
+/* Write "the field 'PATH' PROBLEM". Returns -EINVAL. */
 int record_error_set(struct record_error *error, const char *problem);
-/* Write "the field 'PLACE' must be EXPECTED, not VALUE". Returns -EINVAL. */
+/* Write "the field 'PATH' must be EXPECTED, not VALUE". Returns -EINVAL. */
 int record_error_expected(
     struct record_error *error, const char *expected, const struct json_value *value);
-/* Write "the field 'PLACE.NAME' is not in the schema". Returns -EINVAL. */
+/* Write "the field 'PATH.NAME' is not in the schema". Returns -EINVAL. */
 int record_error_unknown(struct record_error *error, struct bytes name);
 
 #endif

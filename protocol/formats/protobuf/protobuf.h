@@ -49,11 +49,11 @@ void protobuf_schema_free(struct protobuf_schema *schema);
  * Returns NULL if there is none. */
 const struct protobuf_message *protobuf_message_by_name(
     const struct protobuf_schema *schema, const char *name);
-/* Return a message by its place: the index among the messages of the file, then for each level the
- * index among the messages inside. Returns NULL if there is none. */
+/* Return a message by its path of indexes: the first is among the messages of the file, each
+ * further one among the nested messages. Returns NULL if there is none. */
 const struct protobuf_message *protobuf_message_by_indexes(
     const struct protobuf_schema *schema, const int32_t *indexes, size_t count);
-/* Write the place of a message, whose levels are at most FORMATS_DEPTH_MAX. Return their number. */
+/* Write the path of indexes of a message, at most FORMATS_DEPTH_MAX. Return their number. */
 size_t protobuf_message_indexes(const struct protobuf_message *message, int32_t *indexes);
 
 /* Append a message as JSON. Returns 0; -EBADMSG if the data does not fit the schema or exceeds a
@@ -65,8 +65,8 @@ int protobuf_to_json(
 int protobuf_from_json(const struct protobuf_message *message, struct bytes json, struct out *data,
     char *error, size_t error_size) MUST_CHECK;
 
-/* Append the fields as SQL columns: "id" BIGINT, "tags" ARRAY<VARCHAR>. A type that contains itself
- * is VARCHAR there, and its value JSON. */
+/* Append the fields as SQL columns: "id" BIGINT, "tags" ARRAY<VARCHAR>. A recursive type becomes a
+ * VARCHAR column that holds JSON. */
 void protobuf_columns(const struct protobuf_message *message, struct out *text);
 
 #endif

@@ -6,14 +6,14 @@ static void write_field(struct columns *columns, const struct protobuf_field *fi
 
 static void write_message(struct columns *columns, const struct protobuf_message *message)
 {
-    struct columns_type place;
+    struct columns_type level;
     uint32_t index = 0;
     if (message->form == FORM_TIMESTAMP) {
         out_text(columns->text, "TIMESTAMP");
     } else if (message->form == FORM_BARE && !message->fields->repeated) {
         write_field(columns, message->fields);
     } else if (message->form != FORM_OBJECT || !message->fields ||
-               !columns_enter(columns, &place, message)) {
+               !columns_enter(columns, &level, message)) {
         out_text(columns->text, "VARCHAR");
     } else {
         out_text(columns->text, "STRUCT<");
@@ -22,7 +22,7 @@ static void write_message(struct columns *columns, const struct protobuf_message
             write_field(columns, field);
         }
         out_text(columns->text, ">");
-        columns_leave(columns, &place);
+        columns_leave(columns, &level);
     }
 }
 
@@ -64,13 +64,13 @@ static void write_field(struct columns *columns, const struct protobuf_field *fi
 void protobuf_columns(const struct protobuf_message *message, struct out *text)
 {
     struct columns columns = { .text = text, .len_max = text->len + COLUMNS_LEN_MAX };
-    struct columns_type place;
+    struct columns_type level;
     uint32_t index = 0;
-    if (message->form != FORM_OBJECT || !columns_enter(&columns, &place, message))
+    if (message->form != FORM_OBJECT || !columns_enter(&columns, &level, message))
         return;
     for (const struct protobuf_field *field = message->fields; field; field = field->next) {
         columns_name(&columns, field->name, index++);
         write_field(&columns, field);
     }
-    columns_leave(&columns, &place);
+    columns_leave(&columns, &level);
 }

@@ -1,11 +1,11 @@
 /*
  * Converts Protobuf's binary encoding to JSON. See protobuf.h.
  *
- * The fields of a message can come in any order, those of a list with others between them, and a
- * field that is no list more than once. So a message is read twice. The first pass marks where its
- * fields are, the second one writes them in the order of the schema:
+ * The fields of a message can come in any order, and each can occur several times. So a message is
+ * read twice. The first pass marks the occurrences of its fields, and the second one writes them in
+ * the order of the schema:
  *
- *     marks:   | field 0 | field 1 | oneof 1 | place | place | place | ...
+ *     marks:   | field 0 | field 1 | oneof 1 | occurrence | occurrence | ...
  *                first,last  of each field     at,next
  *
  * The marks of a message are removed after it. As an embedded message is skipped at once in the
@@ -23,8 +23,9 @@
 
 enum { FIRST_MARKS = 512 };
 
-/* Three uses: the first and the last place of a field; the field of a oneof that is set, as its
- * slot + 1; or a place: the offset of a tag in the data, and the next place of the same field. */
+/* A mark has one of three meanings. For a field: its first and its last occurrence in the data. For
+ * a oneof: the slot + 1 of the field that is set. For an occurrence: the offset of its tag in the
+ * data, and the next occurrence of the same field. */
 struct mark {
     uint32_t at, next;
 };
@@ -40,7 +41,7 @@ struct protobuf_reader {
 };
 
 static bool write_message(struct protobuf_reader *reader, const struct protobuf_message *message,
-    uint32_t place, bool all_places);
+    uint32_t occurrence, bool all_parts);
 
 /* Return the index of `count` new marks, which are zeroed; 0 if memory runs out. */
 static uint32_t add_marks(struct protobuf_reader *reader, uint32_t count)
@@ -97,7 +98,7 @@ static inline bool skip_bytes(const uint8_t **at, const uint8_t *end, uint64_t l
     return true;
 }
 
-/* Skip a value that is no group. */
+/* Skip a value of any wire type except a group. */
 static bool skip_simple(const uint8_t **at, const uint8_t *end, enum protobuf_wire wire)
 {
     uint64_t number;
@@ -160,12 +161,12 @@ static const struct protobuf_field *find_field(
     return message->by_number[low];
 }
 
-/* Enter a place of a field. `slots` are the marks of the message. */
+/* Record an occurrence of a field. `slots` are the marks of the message. */
 static bool mark_field(struct protobuf_reader *reader, const struct protobuf_message *message,
     uint32_t slots, const struct protobuf_field *field, uint32_t at)
 {
-    uint32_t place = add_marks(reader, 1);
-    if (!place)
+    uint32_t occurrence = add_marks(reader, 1);
+    if (!occurrence)
         return false;
     struct mark *slot = &reader->marks[slots + field->slot];
     if (field->oneof) {
@@ -175,12 +176,12 @@ static bool mark_field(struct protobuf_reader *reader, const struct protobuf_mes
             *slot = (struct mark){ 0 };
         oneof->at = field->slot + 1;
     }
-    reader->marks[place].at = at;
+    reader->marks[occurrence].at = at;
     if (slot->at)
-        reader->marks[slot->next].next = place;
+        reader->marks[slot->next].next = occurrence;
     else
-        slot->at = place;
-    slot->next = place;
+        slot->at = occurrence;
+    slot->next = occurrence;
     return true;
 }
 
@@ -265,12 +266,13 @@ static bool write_number(
     return write_bits(json, field, bits);
 }
 
-/* Return the value at a place, and its wire type. The first pass has checked it. Of bytes it is
- * what comes after the length. */
+/* Return the value of an occurrence, without a length prefix, and its wire type. The first pass has
+ * checked it. */
 static struct bytes value_at(
-    const struct protobuf_reader *reader, uint32_t place, enum protobuf_wire *ret_wire)
+    const struct protobuf_reader *reader, uint32_t occurrence, enum protobuf_wire *ret_wire)
 {
-    const uint8_t *at = reader->data + reader->marks[place].at, *end = reader->data + reader->len;
+    const uint8_t *at = reader->data + reader->marks[occurrence].at,
+                  *end = reader->data + reader->len;
     uint32_t number;
     uint64_t len;
     CHECK(read_tag(&at, end, &number, ret_wire));
@@ -280,14 +282,14 @@ static struct bytes value_at(
     return bytes_of(at, len);
 }
 
-/* Write the value of a field at one place, or at all places of a message that has parts. */
+/* Write one occurrence of a field, or the merged occurrences of an embedded message. */
 static bool write_single(
-    struct protobuf_reader *reader, const struct protobuf_field *field, uint32_t place)
+    struct protobuf_reader *reader, const struct protobuf_field *field, uint32_t occurrence)
 {
     enum protobuf_wire wire;
     if (field->kind == PROTOBUF_MESSAGE)
-        return write_message(reader, field->message, place, !field->repeated);
-    struct bytes value = value_at(reader, place, &wire);
+        return write_message(reader, field->message, occurrence, !field->repeated);
+    struct bytes value = value_at(reader, occurrence, &wire);
     if (field->kind == PROTOBUF_STRING)
         return json_add_string(&reader->json, value);
     if (field->kind == PROTOBUF_BYTES)
@@ -297,18 +299,18 @@ static bool write_single(
 
 /* Write a list or a map. */
 static bool write_list(
-    struct protobuf_reader *reader, const struct protobuf_field *field, uint32_t place)
+    struct protobuf_reader *reader, const struct protobuf_field *field, uint32_t occurrence)
 {
     struct output *json = &reader->json;
     bool is_number = protobuf_wire_of(field->kind) != WIRE_BYTES;
     if (!output_byte(json, field->is_map ? '{' : '['))
         return false;
-    for (; place; place = reader->marks[place].next) {
+    for (; occurrence; occurrence = reader->marks[occurrence].next) {
         enum protobuf_wire wire;
-        struct bytes value = value_at(reader, place, &wire);
+        struct bytes value = value_at(reader, occurrence, &wire);
         const uint8_t *at = value.data, *end = bytes_end(value);
         if (!is_number || wire != WIRE_BYTES) {
-            if (!write_single(reader, field, place) || !output_byte(json, ','))
+            if (!write_single(reader, field, occurrence) || !output_byte(json, ','))
                 return false;
             continue;
         }
@@ -338,7 +340,7 @@ static bool write_field(struct protobuf_reader *reader, const struct protobuf_me
         return output_bytes(&reader->json, field->absent);
     if (field->repeated)
         return write_list(reader, field, set->at);
-    /* Of a value that is given more than once the last one counts, of a message all parts. */
+    /* If a field occurs several times, the last scalar counts, and messages are merged. */
     return write_single(reader, field, field->kind == PROTOBUF_MESSAGE ? set->at : set->next);
 }
 
@@ -407,18 +409,18 @@ static bool write_marked(
     return json_close(&reader->json, '}');
 }
 
-/* Write the message at a place, with its other parts if `all_places`. The place 0 is an empty
- * message. */
+/* Write an occurrence of a message, merged with the later ones if `all_parts`. The occurrence 0 is
+ * an empty message. */
 static bool write_message(struct protobuf_reader *reader, const struct protobuf_message *message,
-    uint32_t place, bool all_places)
+    uint32_t occurrence, bool all_parts)
 {
     uint32_t slots = add_marks(reader, message->field_count + message->oneof_count);
     bool ok = slots && ++reader->depth <= FORMATS_DEPTH_MAX;
-    while (ok && place) {
+    while (ok && occurrence) {
         enum protobuf_wire wire;
-        struct bytes part = value_at(reader, place, &wire);
+        struct bytes part = value_at(reader, occurrence, &wire);
         ok = mark_fields(reader, message, slots, part.data, bytes_end(part));
-        place = all_places ? reader->marks[place].next : 0;
+        occurrence = all_parts ? reader->marks[occurrence].next : 0;
     }
     ok = ok && write_marked(reader, message, slots);
     reader->count = slots;

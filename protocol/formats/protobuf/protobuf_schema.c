@@ -15,7 +15,7 @@
 
 enum {
     SCHEMA_MEMORY_MAX = 64 << 20,
-    NUMBER_MAX = (1 << 29) - 1, /* of a field */
+    NUMBER_MAX = (1 << 29) - 1, /* the highest field number */
 };
 
 /* A message or a file, while its statements are read. */
@@ -36,7 +36,7 @@ static int compare_symbols(const void *key, const struct tree_node *node)
         *(const struct bytes *)key, container_of_const(node, struct protobuf_symbol, node)->name);
 }
 
-/* Enter "SCOPE.NAME", where the scope is the message around it or the package. */
+/* Register the symbol "SCOPE.NAME", where the scope is the enclosing message or the package. */
 static int create_symbol(struct protobuf_parser *parser, const struct protobuf_message *scope,
     struct bytes name, struct protobuf_symbol **ret)
 {
@@ -206,7 +206,7 @@ static struct protobuf_message *create_entry(struct protobuf_parser *parser,
     struct protobuf_message *entry = arena_alloc(&parser->schema->arena, sizeof(*entry));
     if (!symbol || !entry)
         return NULL;
-    entry->name = scope->name; /* where its types are searched */
+    entry->name = scope->name; /* the scope for looking up its types */
     struct protobuf_field **next = &entry->fields;
     for (uint32_t i = 0; i < 2; i++) {
         struct protobuf_field *field = create_field(parser, types[i]);
@@ -250,7 +250,7 @@ static int parse_map(struct protobuf_parser *parser, struct block *block)
     return parse_field_rest(parser, block, field);
 }
 
-/* Read a field, or a group to refuse it. `oneof` is the number of the oneof around it, or 0. */
+/* Read a field. Groups are refused. `oneof` is the number of the enclosing oneof, or 0. */
 static int parse_field(struct protobuf_parser *parser, struct block *block, uint32_t oneof)
 {
     bool repeated = protobuf_is(parser, "repeated"), required = protobuf_is(parser, "required");
@@ -293,7 +293,8 @@ static int parse_oneof(struct protobuf_parser *parser, struct block *block)
 
 static int parse_message(struct protobuf_parser *parser, struct block *outer);
 
-/* Read a statement that a file and a message can have. Returns 1 if it is another one. */
+/* Read a statement that is valid both in a file and in a message. Returns 1 for other
+ * statements. */
 static int parse_common(struct protobuf_parser *parser, struct block *block)
 {
     bool is_message = protobuf_is(parser, "message"), is_enum = protobuf_is(parser, "enum");

@@ -61,7 +61,7 @@ struct protobuf_field {
     uint32_t number;
     enum protobuf_kind kind;
     bool repeated, is_map, packed, required;
-    bool implicit;                          /* not set is the same as 0, false or "" */
+    bool implicit;                          /* unset equals 0, false or "" */
     uint32_t oneof;                         /* counted from 1; 0: none */
     uint32_t slot;                          /* its index in the order of the schema */
     const struct protobuf_message *message; /* PROTOBUF_MESSAGE; of a map: its entries */
@@ -81,8 +81,8 @@ struct protobuf_message {
     struct protobuf_message *parent;   /* NULL for a message of a file */
     struct protobuf_message *inner;    /* the messages inside, a list by `next` */
     struct protobuf_message *next;
-    int32_t index; /* among those beside it */
-    bool builtin;  /* of a built-in file */
+    int32_t index; /* among its siblings */
+    bool builtin;  /* defined in a built-in file */
 };
 
 /* The name of a message or an enum. */
@@ -98,7 +98,7 @@ struct protobuf_schema {
     struct arena arena;
     struct tree symbols;
     struct protobuf_symbol *newest;
-    struct protobuf_message *messages; /* those of the file itself */
+    struct protobuf_message *messages; /* the top-level messages, without imported ones */
 };
 
 /* A file that is being read. */

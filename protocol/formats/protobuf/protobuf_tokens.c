@@ -1,4 +1,4 @@
-/* Splits a .proto file into words. See protobuf_schema.h. */
+/* Splits a .proto file into tokens. See protobuf_schema.h. */
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -28,7 +28,7 @@ static bool is_digit(uint8_t c)
     return c >= '0' && c <= '9';
 }
 
-/* Return the character `i` places ahead, or 0 after the end. */
+/* Return the character at offset `i` from the current one, or 0 after the end. */
 static uint8_t ahead(const struct protobuf_parser *parser, int i)
 {
     return parser->end - parser->at > i ? parser->at[i] : 0;
@@ -110,7 +110,7 @@ bool protobuf_is(const struct protobuf_parser *parser, const char *text)
            bytes_equal_text(parser->token.text, text);
 }
 
-/* Write a message about a token that should be another one. */
+/* Report an unexpected token. */
 static int unexpected(struct protobuf_parser *parser, const char *expected)
 {
     if (parser->token.kind == TOKEN_END)

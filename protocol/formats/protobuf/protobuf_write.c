@@ -45,7 +45,7 @@ static int write_tag(
     return write_varint(writer, (uint64_t)field->number << 3 | wire);
 }
 
-/* Leave a byte free for a length. Sets *ret to the place after it. */
+/* Reserve a byte for a length prefix. Sets *ret to the offset after it. */
 static int begin_length(struct protobuf_writer *writer, size_t *ret)
 {
     int status = written(writer, output_byte(&writer->data, 0));
@@ -182,7 +182,7 @@ static int write_bytes(struct protobuf_writer *writer, const struct protobuf_fie
     uint8_t *at = output_room(&writer->data, value->text.len + VARLONG_SIZE_MAX);
     if (!at)
         return written(writer, false);
-    /* Decode to the place after the longest length, then move the bytes. */
+    /* Decode behind room for the longest length prefix, then move the bytes. */
     if (base64_read(value->text, at + VARLONG_SIZE_MAX, &len))
         return record_error_expected(&writer->error, "a string in base64", value);
     uint8_t *to = varint_write_raw(at, len);
@@ -191,7 +191,7 @@ static int write_bytes(struct protobuf_writer *writer, const struct protobuf_fie
     return 0;
 }
 
-/* Write a value that is no list, without its tag. */
+/* Write a single value, without its tag. */
 static int write_value(struct protobuf_writer *writer, const struct protobuf_field *field,
     const struct json_value *value)
 {
@@ -206,7 +206,7 @@ static int write_value(struct protobuf_writer *writer, const struct protobuf_fie
     return status ? status : end_length(writer, from);
 }
 
-/* Write a field that is no list, unless it has the value that it has when it is not set. */
+/* Write a field that is not repeated. Omit it if its value equals that of an unset field. */
 static int write_single(struct protobuf_writer *writer, const struct protobuf_field *field,
     const struct json_value *value)
 {
@@ -225,7 +225,7 @@ static int write_single(struct protobuf_writer *writer, const struct protobuf_fi
     return 0;
 }
 
-/* Write the numbers of a list together. */
+/* Write a repeated field of numbers in the packed encoding. */
 static int write_packed(struct protobuf_writer *writer, const struct protobuf_field *field,
     const struct json_value *value)
 {
@@ -247,18 +247,18 @@ static int write_entry(struct protobuf_writer *writer, const struct protobuf_fie
     const struct json_value *name)
 {
     const struct protobuf_field *part = field->message->fields; /* the key, then the value */
-    struct record_place place = { writer->error.place, name->text };
+    struct record_path path = { writer->error.path, name->text };
     size_t from;
     int status = write_tag(writer, field, WIRE_BYTES);
     if (!status)
         status = begin_length(writer, &from);
-    writer->error.place = &place;
+    writer->error.path = &path;
     for (int i = 0; i < 2 && !status; i++, part = part->next) {
         status = write_tag(writer, part, protobuf_wire_of(part->kind));
         if (!status)
             status = write_value(writer, part, name + i);
     }
-    writer->error.place = place.parent;
+    writer->error.path = path.parent;
     return status ? status : end_length(writer, from);
 }
 
@@ -288,9 +288,9 @@ static int write_list(struct protobuf_writer *writer, const struct protobuf_fiel
 static int write_field(struct protobuf_writer *writer, const struct protobuf_field *field,
     const struct json_value *value)
 {
-    struct record_place place = { writer->error.place, field->name };
+    struct record_path path = { writer->error.path, field->name };
     int status = 0;
-    writer->error.place = &place;
+    writer->error.path = &path;
     if (!value || value->kind == JSON_IS_NULL) {
         if (field->required)
             status = record_error_set(&writer->error, "is missing");
@@ -298,11 +298,11 @@ static int write_field(struct protobuf_writer *writer, const struct protobuf_fie
         status =
             field->repeated ? write_list(writer, field, value) : write_single(writer, field, value);
     }
-    writer->error.place = place.parent;
+    writer->error.path = path.parent;
     return status;
 }
 
-/* Report a member that is no field, or that another one of the same name hides. */
+/* Report a member that is not in the schema or is a duplicate. */
 static int report_unused(struct protobuf_writer *writer, const struct protobuf_message *message,
     const struct json_value *value)
 {
@@ -322,7 +322,7 @@ static int write_object(struct protobuf_writer *writer, const struct protobuf_me
 {
     const struct json_value *from = value + 1;
     size_t unused = 0;
-    uint32_t oneof = 0; /* the last one of which a field is set; its fields stand together */
+    uint32_t oneof = 0; /* the last oneof that was set; its fields are adjacent */
     if (value->kind != JSON_IS_OBJECT)
         return record_error_expected(&writer->error, "an object", value);
     json_each_member(member, value) unused++;
