@@ -21,7 +21,7 @@ static size_t write_escape(uint8_t c, const char *shortened, uint8_t to[ESCAPE_S
     if (c == '"' || c == '\\')
         return 2;
     for (size_t i = 0; controls[i]; i++) {
-        if (controls[i] == c && (shortened == controls || strchr(shortened, c))) {
+        if ((uint8_t)controls[i] == c && (shortened == controls || strchr(shortened, c))) {
             to[1] = (uint8_t)letters[i];
             return 2;
         }
