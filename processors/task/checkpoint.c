@@ -135,29 +135,29 @@ static void checkpoint_read_lists(
     }
 }
 
-int task_checkpoint_read(struct bytes bytes, struct task_checkpoint *ret)
+int task_checkpoint_read(struct bytes from, struct task_checkpoint *ret)
 {
-    struct cursor from = cursor_of(bytes);
-    uint8_t version = cursor_u8(&from);
-    if (from.bad || version == 0)
+    struct cursor cursor = cursor_of(from);
+    uint8_t version = cursor_u8(&cursor);
+    if (cursor.bad || version == 0)
         return -EBADMSG;
     if (version > TASK_CHECKPOINT_VERSION)
         return -EPROTO;
     struct task_checkpoint checkpoint = { 0 };
-    checkpoint.seq = cursor_u64(&from);
-    checkpoint.watermark = cursor_i64(&from);
+    checkpoint.seq = cursor_u64(&cursor);
+    checkpoint.watermark = cursor_i64(&cursor);
     uint64_t *const counters[] = { &checkpoint.records, &checkpoint.emitted, &checkpoint.late,
         &checkpoint.dropped, &checkpoint.dead, &checkpoint.ahead };
     for (size_t i = 0; i < ARRAY_COUNT(counters) - (version == 1); i++)
-        *counters[i] = cursor_u64(&from);
-    checkpoint.emitting = cursor_u8(&from);
-    checkpoint.emitting_store = cursor_u16(&from);
-    checkpoint.emitting_end = cursor_i64(&from);
-    checkpoint.emitting_rows_done = cursor_u64(&from);
-    checkpoint.finish_at = version < 3 ? TASK_NO_TIME : cursor_i64(&from);
-    checkpoint.finished = version < 3 ? false : cursor_u8(&from);
-    checkpoint_read_lists(&from, version, &checkpoint);
-    if (cursor_end(&from)) {
+        *counters[i] = cursor_u64(&cursor);
+    checkpoint.emitting = cursor_u8(&cursor);
+    checkpoint.emitting_store = cursor_u16(&cursor);
+    checkpoint.emitting_end = cursor_i64(&cursor);
+    checkpoint.emitting_rows_done = cursor_u64(&cursor);
+    checkpoint.finish_at = version < 3 ? TASK_NO_TIME : cursor_i64(&cursor);
+    checkpoint.finished = version < 3 ? false : cursor_u8(&cursor);
+    checkpoint_read_lists(&cursor, version, &checkpoint);
+    if (cursor_end(&cursor)) {
         task_checkpoint_done(&checkpoint);
         return -EBADMSG;
     }
