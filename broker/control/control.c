@@ -22,7 +22,6 @@
 
 enum {
     URL_MAX = 2047,
-    JSON_DEPTH_FLAGS = JSON_REJECT_DUPLICATES,
     LOGGED_MAX = 600, /* bytes of a response in the log */
 };
 
@@ -58,25 +57,11 @@ static void log_change(const struct client *client, const struct out *response)
     audit_end(broker, CLIENT_LOG_CHANGE, &line);
 }
 
-static void client_respond(struct client *client, int status, json_t *response)
-{
-    struct out body = { 0 };
-    json_text_write(&body, response);
-    if (status < 300)
-        log_change(client, &body);
-    out_bytes(&body, "\n", 1);
-    json_decref(response);
-    http_server_respond(&client->http, status, "application/json", &body);
-}
-
-static void request_respond(struct control_request *request, int status, json_t *response)
-{
-    client_respond(container_of(request, struct client, request), status, response);
-}
-
-static void request_respond_text(struct control_request *request, int status, struct out *body)
+static void client_send(struct control_request *request, int status, struct out *body)
 {
     struct client *client = container_of(request, struct client, request);
+    if (status < 300)
+        log_change(client, body);
     out_text(body, "\n");
     http_server_respond(&client->http, status, "application/json", body);
 }
@@ -90,10 +75,20 @@ static void client_gone(struct http_connection *http)
 
 static void client_refuse(struct http_connection *http, int status, const char *text)
 {
-    client_respond(container_of(http, struct client, http), status, control_error("%s", text));
+    struct control_request *request = &container_of(http, struct client, http)->request;
+    request->send = client_send;
+    control_refuse(request, status, "%s", text);
 }
 
-json_t *control_error(const char *format, ...)
+void control_respond(struct control_request *request, int status, json_t *response)
+{
+    struct out body = { 0 };
+    json_text_write(&body, response);
+    json_decref(response);
+    request->send(request, status, &body);
+}
+
+void control_refuse(struct control_request *request, int status, const char *format, ...)
 {
     char text[1024];
     va_list args;
@@ -101,7 +96,8 @@ json_t *control_error(const char *format, ...)
     (void)vsnprintf(text, sizeof(text), format, args);
     va_end(args);
     json_t *string = json_string(url_passwords_hide(text)); /* NULL if it is not UTF-8 */
-    return json_pack("{s:o}", "error", string ? string : json_string("an error"));
+    control_respond(
+        request, status, json_pack("{s:o}", "error", string ? string : json_string("an error")));
 }
 
 /* ---- request ---- */
@@ -121,32 +117,27 @@ static uid_t find_user(const struct client *client)
 static void client_handle(struct http_connection *http)
 {
     struct client *client = container_of(http, struct client, http);
-    json_error_t problem;
+    struct control_request *request = &client->request;
     const struct out *url = &http->request.target, *body = &http->request.body;
-    client->path = url->len > URL_MAX ? NULL : url_path(bytes_of(url->data, url->len));
-    if (!client->path) {
-        client_respond(client, 400, control_error("the path is malformed"));
-        return;
-    }
-    if (body->len > 0) {
-        client->json = json_text_read(bytes_of(body->data, body->len), JSON_DEPTH_FLAGS, &problem);
-        if (!client->json) {
-            client_respond(client, 400,
-                control_error("the body is not JSON: %s (line %d)", problem.text, problem.line));
-            return;
-        }
-    }
-    client->user = find_user(client);
     const char *query = strchr((const char *)url->data, '?');
-    client->request = (struct control_request){
-        .method = http->request.method,
+    json_error_t problem;
+    client->user = find_user(client);
+    client->path = url->len > URL_MAX ? NULL : url_path(bytes_of(url->data, url->len));
+    if (body->len > 0)
+        client->json =
+            json_text_read(bytes_of(body->data, body->len), JSON_REJECT_DUPLICATES, &problem);
+    *request = (struct control_request){ .method = http->request.method,
         .path = client->path,
         .query = query ? query + 1 : "",
         .body = client->json,
-        .respond = request_respond,
-        .respond_text = request_respond_text,
-    };
-    control_handle(container_of(http->server, struct control, http), &client->request);
+        .send = client_send };
+    if (!client->path)
+        control_refuse(request, 400, "the path is malformed");
+    else if (body->len > 0 && !client->json)
+        control_refuse(
+            request, 400, "the body is not JSON: %s (line %d)", problem.text, problem.line);
+    else
+        control_handle(container_of(http->server, struct control, http), request);
 }
 
 /* ---- open and close ---- */

@@ -66,19 +66,20 @@ struct control_request {
     const char *query;         /* the text after '?' in the URL, or empty */
     const json_t *body;        /* NULL if the request has no body */
     bool logged;               /* set by control_handle: a success belongs in the audit log */
-    /* Set by the handler, if the work ends early when the client disconnects. `respond` must still
-     * be called, in this function or later. */
+    /* Set by the handler, if the work ends early when the client disconnects. It must still
+     * respond, in this function or later. */
     void (*gone)(struct control_request *request);
-    void *context; /* for the handler */
-    /* Send the response with an HTTP status. Takes over the reference to `response`. */
-    void (*respond)(struct control_request *request, int status, json_t *response);
-    /* The same for a response that is text already. Takes over the memory of `body`. */
-    void (*respond_text)(struct control_request *request, int status, struct out *body);
+    void *context; /* for `gone` */
+    /* Send a response: an HTTP status and JSON as text. Takes over the memory of `body`. */
+    void (*send)(struct control_request *request, int status, struct out *body);
 };
 
-/* Pass a request to its route. Calls request->respond exactly once, immediately or later. */
+/* Pass a request to its route. Calls request->send exactly once, immediately or later. */
 void control_handle(struct control *control, struct control_request *request);
-/* Return the JSON object {"error": text}. The text is formatted as by printf. */
-json_t *control_error(const char *format, ...) PRINTF_LIKE(1, 2);
+/* Send a response. Takes over the reference to `response`. */
+void control_respond(struct control_request *request, int status, json_t *response);
+/* Send the response {"error": text}. The text is formatted as by printf. */
+void control_refuse(struct control_request *request, int status, const char *format, ...)
+    PRINTF_LIKE(3, 4);
 
 #endif

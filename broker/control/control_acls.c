@@ -30,7 +30,7 @@ void control_list_rules(
         .permission = PERMISSION_ANY };
     json_t *rules = json_array();
     access_rules_match(control->broker->access_rules, &all, add_rule, rules);
-    request->respond(request, 200, json_pack("{s:o}", "rules", rules));
+    control_respond(request, 200, json_pack("{s:o}", "rules", rules));
 }
 
 /* ---- changes ---- */
@@ -53,7 +53,7 @@ static void call_free(struct acl_call *call)
 static void call_done(struct write_batch *writes)
 {
     struct acl_call *call = container_of(writes, struct acl_call, writes);
-    call->request->respond(call->request, 200, json_pack("{s:O}", "rules", call->changed));
+    control_respond(call->request, 200, json_pack("{s:O}", "rules", call->changed));
     call_free(call);
 }
 
@@ -61,7 +61,7 @@ static void call_fail(struct acl_call *call, int status, const char *why)
 {
     struct control_request *request = call->request;
     call_free(call);
-    request->respond(request, status, control_error("%s", why));
+    control_refuse(request, status, "%s", why);
 }
 
 static struct bytes member_text(const json_t *rule, const char *key)

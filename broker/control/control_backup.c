@@ -12,13 +12,13 @@ static void respond(struct control_request *request, int status)
 {
     const char *dir = json_string_value(json_object_get(request->body, "dir"));
     if (status == 0)
-        request->respond(request, 201, json_pack("{s:s}", "dir", dir));
+        control_respond(request, 201, json_pack("{s:s}", "dir", dir));
     else
-        request->respond(request, status == -EEXIST || status == -EBUSY ? 409 : 500,
-            control_error(status == -EBUSY    ? "another backup runs"
-                          : status == -EINVAL ? "%s is in the data directory"
-                                              : "can't write the backup to %s: %s",
-                dir, c_strerror(-status)));
+        control_refuse(request, status == -EEXIST || status == -EBUSY ? 409 : 500,
+            status == -EBUSY    ? "another backup runs"
+            : status == -EINVAL ? "%s is in the data directory"
+                                : "can't write the backup to %s: %s",
+            dir, c_strerror(-status));
 }
 
 static void backup_ended(void *context, int status)
@@ -42,7 +42,7 @@ void control_backup(struct control *control, struct control_request *request, co
     const char *dir = json_string_value(json_object_get(request->body, "dir"));
     struct disk *disk;
     if (!dir || *dir != '/') {
-        request->respond(request, 400, control_error("\"dir\" must be an absolute path"));
+        control_refuse(request, 400, "\"dir\" must be an absolute path");
         return;
     }
     int status =

@@ -112,7 +112,7 @@ void control_list_processors(
 {
     json_t *array = json_array();
     processors_each(control->broker->processors, add_processor, array);
-    request->respond(request, 200, json_pack("{s:o}", "processors", array));
+    control_respond(request, 200, json_pack("{s:o}", "processors", array));
 }
 
 /* ---- load, unload ---- */
@@ -131,6 +131,16 @@ static int http_status(int status)
     }
 }
 
+/* Respond to a request for the processor `name`, whose result is 0 or -errno with a text. */
+static void respond(
+    struct control_request *request, const char *name, int status, const char *error)
+{
+    if (status)
+        control_refuse(request, http_status(status), "%s", *error ? error : c_strerror(-status));
+    else
+        control_respond(request, 200, json_pack("{s:o}", "name", text_as_json(name)));
+}
+
 struct load_call {
     struct processors_load load;
     struct control_request *request; /* NULL: load_started has responded */
@@ -142,22 +152,16 @@ static void load_started(struct processors_load *load)
     struct load_call *call = container_of(load, struct load_call, load);
     struct control_request *request = call->request;
     call->request = NULL;
-    request->respond(request, 201, json_pack("{s:o}", "name", text_as_json(load->loaded_name)));
+    control_respond(request, 201, json_pack("{s:o}", "name", text_as_json(load->loaded_name)));
 }
 
 static void load_done(struct processors_load *load, int status)
 {
     struct load_call *call = container_of(load, struct load_call, load);
-    struct control_request *request = call->request;
-    if (!request) {
-        mem_free(call);
-        return;
-    }
-    if (status)
-        request->respond(request, http_status(status),
-            control_error("%s", load->error[0] ? load->error : c_strerror(-status)));
-    else
-        request->respond(request, 201, json_pack("{s:o}", "name", text_as_json(load->loaded_name)));
+    if (call->request && status)
+        respond(call->request, NULL, status, load->error);
+    else if (call->request)
+        load_started(load);
     mem_free(call);
 }
 
@@ -204,7 +208,7 @@ void control_load(struct control *control, struct control_request *request, cons
     const char *wrong = read_load(&call->load, request->body, settings);
     if (wrong) {
         mem_free(call);
-        request->respond(request, 400, control_error("%s", wrong));
+        control_refuse(request, 400, "%s", wrong);
     } else {
         processors_load(control->broker->processors, &call->load);
     }
@@ -220,12 +224,7 @@ struct unload_call {
 static void unload_done(struct processors_unload *unload, int status)
 {
     struct unload_call *call = container_of(unload, struct unload_call, unload);
-    struct control_request *request = call->request;
-    if (status)
-        request->respond(request, http_status(status),
-            control_error("%s", unload->error[0] ? unload->error : c_strerror(-status)));
-    else
-        request->respond(request, 200, json_pack("{s:o}", "name", text_as_json(call->name)));
+    respond(call->request, call->name, status, unload->error);
     mem_free(call->name);
     mem_free(call);
 }
@@ -250,9 +249,9 @@ void control_skip(struct control *control, struct control_request *request, cons
     char error[PROCESSORS_ERROR_SIZE];
     int skipped = processors_skip(control->broker->processors, name, error, sizeof(error));
     if (skipped < 0)
-        request->respond(request, http_status(skipped), control_error("%s", error));
+        control_refuse(request, http_status(skipped), "%s", error);
     else
-        request->respond(
+        control_respond(
             request, 200, json_pack("{s:o, s:i}", "name", text_as_json(name), "skipped", skipped));
 }
 
@@ -268,12 +267,7 @@ struct rewind_call {
 static void rewind_done(struct processors_rewind *rewind, int status)
 {
     struct rewind_call *call = container_of(rewind, struct rewind_call, rewind);
-    struct control_request *request = call->request;
-    if (status)
-        request->respond(request, http_status(status),
-            control_error("%s", *rewind->error ? rewind->error : c_strerror(-status)));
-    else
-        request->respond(request, 200, json_pack("{s:o}", "name", text_as_json(call->name)));
+    respond(call->request, call->name, status, rewind->error);
     mem_free(call->name);
     mem_free(call->settings);
     mem_free(call);
@@ -324,7 +318,6 @@ void control_rewind(struct control *control, struct control_request *request, co
     mem_free(call->name);
     mem_free(call->settings);
     mem_free(call);
-    request->respond(request, 400,
-        control_error(
-            "\"to\" must be earliest, latest, or offset, tail or time with a \"number\""));
+    control_refuse(
+        request, 400, "\"to\" must be earliest, latest, or offset, tail or time with a \"number\"");
 }

@@ -44,11 +44,11 @@ static void query_done(struct processors_query *query, int status)
     struct query_call *call = container_of(query, struct query_call, query);
     struct control_request *request = call->request;
     if (status) {
-        request->respond(request,
+        control_refuse(request,
             status == -ENOENT  ? 404
             : status == -EBUSY ? 409
                                : 503,
-            control_error("%s", query->error));
+            "%s", query->error);
         free_call(call);
         return;
     }
@@ -57,7 +57,7 @@ static void query_done(struct processors_query *query, int status)
     json_t *rows = json_array();
     while (left.len && state_row_read(&left, &row) == 0)
         (void)json_array_append_new(rows, state_row_json(&row));
-    request->respond(request, 200,
+    control_respond(request, 200,
         json_pack("{s:o, s:o}", "rows", rows, "next",
             query->finished ? json_null() : position_as_json(&query->position)));
     free_call(call);
@@ -165,6 +165,6 @@ void control_query(struct control *control, struct control_request *request, con
         processors_query(control->broker->processors, &call->query);
         return;
     }
-    request->respond(request, 400, control_error("%s", wrong));
+    control_refuse(request, 400, "%s", wrong);
     free_call(call);
 }

@@ -18,7 +18,7 @@ static void respond(struct sql_call *call, int status, struct out *body)
     struct control_request *request = sql->request;
     request->gone = NULL;
     mem_free(sql);
-    request->respond_text(request, status, body);
+    request->send(request, status, body);
 }
 
 /* The client has disconnected, so its query ends. */
@@ -54,7 +54,7 @@ void control_sql(struct control *control, struct control_request *request, const
 {
     const json_t *text = json_object_get(request->body, "sql");
     if (!json_is_string(text)) {
-        request->respond(request, 400, control_error("expected {\"sql\": text}"));
+        control_refuse(request, 400, "expected {\"sql\": text}");
         return;
     }
     struct sql_request *sql = read_request(control, request);
@@ -64,7 +64,7 @@ void control_sql(struct control *control, struct control_request *request, const
 
 static void refuse_id(struct control_request *request, const char *id)
 {
-    request->respond(request, 404, control_error("there is no query %s", id));
+    control_refuse(request, 404, "there is no query %s", id);
 }
 
 static bool read_id(const char *id, uint64_t *ret)
@@ -88,7 +88,7 @@ void control_sql_cancel(struct control *control, struct control_request *request
 {
     uint64_t cursor;
     if (read_id(id, &cursor) && sql_service_cancel(control->options.sql, cursor))
-        request->respond(request, 200, json_object());
+        control_respond(request, 200, json_object());
     else
         refuse_id(request, id);
 }

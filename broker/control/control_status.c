@@ -57,15 +57,15 @@ void control_status(struct control *control, struct control_request *request, co
         "storage", storage_as_json(broker->storage), "memory", memory_as_json(broker));
     (void)json_object_set_new(response, "authorizer", json_boolean(broker->config->authorizer));
     if (response)
-        request->respond(request, 200, response);
+        control_respond(request, 200, response);
     else
-        request->respond(request, 500, control_error("the status cannot be written as JSON"));
+        control_refuse(request, 500, "the status cannot be written as JSON");
 }
 
 void control_metrics(struct control *control, struct control_request *request, const char *unused)
 {
     int64_t now_ns = clock_monotonic_ns(control->broker->platform->clock);
-    request->respond(request, 200,
+    control_respond(request, 200,
         json_pack("{s:I, s:o}", "time_ms", (json_int_t)(now_ns / CLOCK_NS_PER_MS), "metrics",
             metrics_json(&control->options.source)));
 }

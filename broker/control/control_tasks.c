@@ -10,7 +10,7 @@
 
 static void refuse(struct control_request *request, int status, const struct transfer *transfer)
 {
-    request->respond(request, status == -EBUSY ? 409 : 400, control_error("%s", transfer->error));
+    control_refuse(request, status == -EBUSY ? 409 : 400, "%s", transfer->error);
 }
 
 static void add_part(void *context, struct bytes processor)
@@ -42,7 +42,7 @@ void control_export_tasks(
     } else {
         json_t *parts = json_array();
         transfer_each_part(processors, name, add_part, parts);
-        request->respond(request, 200,
+        control_respond(request, 200,
             json_pack("{s:b, s:o, s:o}", "loaded", (int)transfer_is_loaded(processors, name),
                 "tasks", tasks_as_json(&transfer), "processors", parts));
     }
@@ -77,7 +77,7 @@ static void imported(struct write_batch *writes)
 {
     struct import_call *call = container_of(writes, struct import_call, writes);
     write_batch_done(writes);
-    call->request->respond(call->request, 200, call->response);
+    control_respond(call->request, 200, call->response);
     mem_free(call);
 }
 
@@ -98,9 +98,8 @@ static void commit_tasks(struct control *control, struct control_request *reques
     if (refused)
         refuse(request, status, transfer);
     else
-        request->respond(request, 503,
-            control_error(
-                "can't store the tasks: %s", storage_error_text(control->broker->storage, status)));
+        control_refuse(request, 503, "can't store the tasks: %s",
+            storage_error_text(control->broker->storage, status));
 }
 
 void control_import_tasks(
@@ -110,8 +109,7 @@ void control_import_tasks(
     if (read_tasks(json_object_get(request->body, "tasks"), &transfer))
         commit_tasks(control, request, name, &transfer);
     else
-        request->respond(request, 400,
-            control_error("expected {\"tasks\": [base64 or null]} with at most %d tasks",
-                PROCESSORS_TASKS_MAX));
+        control_refuse(request, 400, "expected {\"tasks\": [base64 or null]} with at most %d tasks",
+            PROCESSORS_TASKS_MAX);
     transfer_done(&transfer);
 }

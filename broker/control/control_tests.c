@@ -15,7 +15,7 @@ struct time_call {
 static void time_has_passed(struct quiet_waiter *waiter)
 {
     struct time_call *call = container_of(waiter, struct time_call, waiter);
-    call->request->respond(call->request, 200, json_object());
+    control_respond(call->request, 200, json_object());
     mem_free(call);
 }
 
@@ -24,12 +24,11 @@ void control_time(struct control *control, struct control_request *request, cons
     const struct control_options *options = &control->options;
     const json_t *ms = json_object_get(request->body, "pass_ms");
     if (!options->pass) {
-        request->respond(request, 409, control_error("the broker has no clock=manual"));
+        control_refuse(request, 409, "the broker has no clock=manual");
         return;
     }
     if (!json_is_integer(ms) || json_integer_value(ms) < 0) {
-        request->respond(
-            request, 400, control_error("\"pass_ms\" must be a number of milliseconds"));
+        control_refuse(request, 400, "\"pass_ms\" must be a number of milliseconds");
         return;
     }
     struct time_call *call = mem_zalloc(1, sizeof(*call));
@@ -57,20 +56,20 @@ static void lose_requests(struct control *control, struct control_request *reque
     json_int_t count = times ? json_integer_value(times) : 1;
     if (!api || !lose || (!response && strcmp(lose, "request") != 0) || count < 0 ||
         count > UINT32_MAX || (times && !json_is_integer(times))) {
-        request->respond(request, 400,
-            control_error("expected {\"api\": NAME, \"lose\": \"request\" or \"response\", "
-                          "\"times\": NUMBER}"));
+        control_refuse(request, 400,
+            "expected {\"api\": NAME, \"lose\": \"request\" or \"response\", "
+            "\"times\": NUMBER}");
         return;
     }
     int status = fault_add(control->broker, api, response, (uint32_t)count);
     if (status)
-        request->respond(request, status == -ENOENT ? 404 : 409,
-            control_error(status == -ENOENT ? "there is no API '%s'; `millrace serve --print-apis` "
-                                              "lists them"
-                                            : "'%s': there are too many other faults",
-                api));
+        control_refuse(request, status == -ENOENT ? 404 : 409,
+            status == -ENOENT ? "there is no API '%s'; `millrace serve --print-apis` "
+                                "lists them"
+                              : "'%s': there are too many other faults",
+            api);
     else
-        request->respond(request, 200, json_object());
+        control_respond(request, 200, json_object());
 }
 
 void control_fault(struct control *control, struct control_request *request, const char *unused)
@@ -81,20 +80,19 @@ void control_fault(struct control *control, struct control_request *request, con
     int fault = disk ? disk_fault(disk) : 1;
     bool power = end && strcmp(end, "power") == 0;
     if (!options->config->in_memory) {
-        request->respond(
-            request, 409, control_error("faults need a broker with log.dirs=:memory:"));
+        control_refuse(request, 409, "faults need a broker with log.dirs=:memory:");
     } else if (json_object_get(request->body, "api")) {
         lose_requests(control, request);
     } else if (fault <= 0) {
         disk_memory_set_fault(control->broker->platform->disk, fault);
-        request->respond(request, 200, json_object());
+        control_respond(request, 200, json_object());
     } else if (power || (end && strcmp(end, "kill") == 0)) {
         options->end(options->context, power);
-        request->respond(request, 200, json_object());
+        control_respond(request, 200, json_object());
     } else {
-        request->respond(request, 400,
-            control_error("expected {\"disk\": \"full\"}, {\"disk\": \"broken\"}, "
-                          "{\"disk\": \"free\"}, {\"end\": \"kill\"}, {\"end\": \"power\"} or "
-                          "{\"api\": NAME, \"lose\": \"request\" or \"response\"}"));
+        control_refuse(request, 400,
+            "expected {\"disk\": \"full\"}, {\"disk\": \"broken\"}, "
+            "{\"disk\": \"free\"}, {\"end\": \"kill\"}, {\"end\": \"power\"} or "
+            "{\"api\": NAME, \"lose\": \"request\" or \"response\"}");
     }
 }

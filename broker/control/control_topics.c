@@ -15,7 +15,7 @@ struct topic_call {
 static void changed(void *context)
 {
     struct topic_call *call = context;
-    call->request->respond(call->request, call->status, json_pack("{s:s}", "name", call->name));
+    control_respond(call->request, call->status, json_pack("{s:s}", "name", call->name));
     mem_free(call->name);
     mem_free(call);
 }
@@ -33,12 +33,12 @@ static void run(struct control *control, struct control_request *request,
         return;
     mem_free(call->name);
     mem_free(call);
-    request->respond(request,
+    control_refuse(request,
         status == -ENOENT   ? 404
         : status == -EEXIST ? 409
         : change->code      ? 400
                             : 503,
-        control_error("%s", change->text));
+        "%s", change->text);
 }
 
 void control_create_topic(
@@ -64,9 +64,9 @@ void control_create_topic(
     if (valid)
         run(control, request, &change, true);
     else
-        request->respond(request, 400,
-            control_error("expected {\"name\": text, \"partitions\": number, "
-                          "\"config\": {key: text}}"));
+        control_refuse(request, 400,
+            "expected {\"name\": text, \"partitions\": number, "
+            "\"config\": {key: text}}");
     for (size_t i = 0; i < change.entry_count; i++) {
         mem_free(entries[i].name);
         mem_free(entries[i].value);

@@ -36,7 +36,7 @@ void control_list_users(
 {
     json_t *users = json_array();
     store_each(control->broker->storage, STORE_USER, bytes_of("", 0), add_user, users);
-    request->respond(request, 200, json_pack("{s:o}", "users", users));
+    control_respond(request, 200, json_pack("{s:o}", "users", users));
 }
 
 /* ---- change and delete ---- */
@@ -58,7 +58,7 @@ static void call_free(struct user_call *call)
 static void call_done(struct write_batch *writes)
 {
     struct user_call *call = container_of(writes, struct user_call, writes);
-    call->request->respond(call->request, call->status, json_pack("{s:s}", "name", call->name));
+    control_respond(call->request, call->status, json_pack("{s:s}", "name", call->name));
     call_free(call);
 }
 
@@ -79,9 +79,8 @@ static void call_commit(struct control *control, struct user_call *call)
     if (!status)
         return;
     call_free(call);
-    request->respond(request, 503,
-        control_error("the change cannot be stored: %s",
-            storage_error_text(control->broker->storage, status)));
+    control_refuse(request, 503, "the change cannot be stored: %s",
+        storage_error_text(control->broker->storage, status));
 }
 
 /* Decode a text in base64 into `to`. Returns null if it is invalid or too long. */
@@ -120,16 +119,16 @@ void control_set_user(struct control *control, struct control_request *request, 
             read_base64(json_object_get(body, "salted_password"), salted, sizeof(salted)),
     };
     if (!name || !change.salt.data || !change.salted_password.data) {
-        request->respond(request, 400,
-            control_error("expected {\"name\": text, \"mechanism\": text, \"iterations\": number, "
-                          "\"salt\": base64, \"salted_password\": base64}"));
+        control_refuse(request, 400,
+            "expected {\"name\": text, \"mechanism\": text, \"iterations\": number, "
+            "\"salt\": base64, \"salted_password\": base64}");
         return;
     }
     struct user_call *call = call_create(request, name, 201);
     change.name = bytes_text(call->name);
     if (credentials_change(control->broker->storage, &call->writes, &change, &why)) {
         call_free(call);
-        request->respond(request, 400, control_error("%s", why));
+        control_refuse(request, 400, "%s", why);
     } else {
         call_commit(control, call);
     }
@@ -140,7 +139,7 @@ void control_delete_user(struct control *control, struct control_request *reques
 {
     struct bytes value;
     if (!store_get(control->broker->storage, STORE_USER, bytes_text(name), &value, NULL)) {
-        request->respond(request, 404, control_error("there is no user '%s'", name));
+        control_refuse(request, 404, "there is no user '%s'", name);
         return;
     }
     struct user_call *call = call_create(request, name, 200);

@@ -117,14 +117,13 @@ void control_handle(struct control *control, struct control_request *request)
     struct bytes in_path = { 0 };
     const struct route *route = find_route(request, &in_path);
     if (!route) {
-        request->respond(request, 404, control_error("unknown path %s", request->path));
+        control_refuse(request, 404, "unknown path %s", request->path);
     } else if ((route->flags & NEEDS_AUTHORIZER) && !control->broker->access_rules) {
-        request->respond(request, 409,
-            control_error("the broker has no authorizer, so every client has all permissions; set "
-                          "authorizer.class.name=" CONFIG_STANDARD_AUTHORIZER));
+        control_refuse(request, 409,
+            "the broker has no authorizer, so every client has all permissions; set "
+            "authorizer.class.name=" CONFIG_STANDARD_AUTHORIZER);
     } else if (strcmp(route->method, request->method) != 0) {
-        request->respond(
-            request, 405, control_error("%s does not support %s", request->path, request->method));
+        control_refuse(request, 405, "%s does not support %s", request->path, request->method);
     } else {
         char *name = mem_strndup((const char *)in_path.data, in_path.len);
         request->logged = !(route->flags & UNLOGGED) && strcmp(route->method, "GET") != 0;

@@ -1,7 +1,7 @@
 /*
  * routes.h - the handlers of the control API. routes.c has the table that leads to them.
  *
- * A handler calls request->respond exactly once, immediately or later. `name` is the part of the
+ * A handler responds exactly once, immediately or later. `name` is the part of the
  * path that NAME or ID stands for in the route, else empty. It is valid until the handler returns.
  */
 #ifndef BROKER_CONTROL_ROUTES_H

@@ -17,41 +17,22 @@ struct ask_call {
     char *answer;
 };
 
-static char *answer_of(const json_t *response)
-{
-    struct out json = { 0 };
-    json_text_write(&json, response);
-    char *text = mem_strndup((const char *)json.data, json.len);
-    out_done(&json);
-    mem_keep(text); /* it belongs to the program */
-    return text;
-}
-
-static void responded(struct control_request *request, int status, json_t *response)
+static void responded(struct control_request *request, int status, struct out *body)
 {
     struct ask_call *call = container_of(request, struct ask_call, request);
-    millrace_error *error = call->call.error;
-    const char *text = json_string_value(json_object_get(response, "error"));
-    int code = status < HTTP_ERROR ? 0 : library_refused(error, 0, "%s", text ? text : "an error");
-    if (!code)
-        call->answer = answer_of(response);
-    json_decref(response);
-    json_decref(call->json);
-    library_finish(&call->call, code);
-}
-
-static void responded_text(struct control_request *request, int status, struct out *body)
-{
-    struct ask_call *call = container_of(request, struct ask_call, request);
+    int code = 0;
     if (status >= HTTP_ERROR) {
-        responded(request, status, json_text_read(bytes_of(body->data, body->len), 0, NULL));
+        json_t *response = json_text_read(bytes_of(body->data, body->len), 0, NULL);
+        const char *text = json_string_value(json_object_get(response, "error"));
+        code = library_refused(call->call.error, 0, "%s", text ? text : "an error");
+        json_decref(response);
     } else {
         call->answer = mem_strndup((const char *)body->data, body->len);
         mem_keep(call->answer); /* it belongs to the program */
-        json_decref(call->json);
-        library_finish(&call->call, 0);
     }
     out_done(body);
+    json_decref(call->json);
+    library_finish(&call->call, code);
 }
 
 static void run_ask(struct call *base)
@@ -83,11 +64,9 @@ int millrace_ask(
         return library_error(
             error, MILLRACE_EARGS, "'%s' is not a method and a path, such as GET /v1/status", what);
     memcpy(call.method, what, (size_t)(space - what));
-    call.request = (struct control_request){ .method = call.method,
-        .path = space + 1,
-        .query = "",
-        .respond = responded,
-        .respond_text = responded_text };
+    call.request = (struct control_request){
+        .method = call.method, .path = space + 1, .query = "", .send = responded
+    };
     int code = library_call(broker, &call.call, -1);
     if (!code && atomic_load(&broker->ended)) /* by POST /v1/faults */
         (void)millrace_wait(broker, -1, NULL);
