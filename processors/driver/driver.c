@@ -142,11 +142,11 @@ int driver_run(struct driver *driver, struct driver_failure *ret)
 const char *driver_running(const struct driver *driver, uint64_t *ret_tag)
 {
     const struct task *task = driver->running;
-    int callback = task ? atomic_load(&task->stage->running) : CALL_NONE;
+    int callback = task ? atomic_load(&task_stage(task)->running) : CALL_NONE;
     *ret_tag = DRIVER_NO_TAG;
     if (callback == CALL_NONE)
         return NULL;
-    const mr_batch *batch = &task->stage->batch;
+    const mr_batch *batch = &task_stage(task)->batch;
     if (callback == CALL_BATCH && batch->next) {
         const mr_rec *rec = &batch->recs[batch->next - 1];
         const struct task_place place = { rec->offset, rec->partition, rec->input };
@@ -179,14 +179,14 @@ bool driver_summary(const struct driver *driver, size_t index, struct driver_sum
     *ret = (struct driver_summary){ .processor = processor->declaration->name,
         .dead_topic = processor->targets[processor->target_count - 1]->name };
     for (uint32_t i = 0; i < processor->task_count; i++) {
-        const struct task *task = processor->tasks[i].task;
-        ret->records += task->counters.records;
-        ret->emitted += task->counters.emitted;
-        ret->late += task->counters.late;
-        ret->dropped += task->counters.dropped;
-        ret->dead += task->counters.dead;
-        for (size_t j = 0; j < task->metric_count; j++)
-            add_metric(ret, &capacity, &task->metrics[j]);
+        const struct task_result *result = task_result(processor->tasks[i].task);
+        ret->records += result->progress.counters.records;
+        ret->emitted += result->progress.counters.emitted;
+        ret->late += result->progress.counters.late;
+        ret->dropped += result->progress.counters.dropped;
+        ret->dead += result->progress.counters.dead;
+        for (size_t j = 0; j < result->metric_count; j++)
+            add_metric(ret, &capacity, &result->metrics[j]);
     }
     return true;
 }

@@ -63,7 +63,7 @@ static void create_tasks(struct run_processor *processor)
         processor->tasks[processor->task_count].task =
             task_create(processor->settings, TASK_GLOBAL);
     for (uint32_t i = 0; i < processor->task_count; i++)
-        processor->tasks[i].task->global = processor->tasks[processor->task_count].task;
+        task_use_global(processor->tasks[i].task, processor->tasks[processor->task_count].task);
     for (size_t i = 0; i < processor->settings->input_count; i++) {
         const struct run_input *input = &processor->inputs[i];
         for (int32_t partition = 0; partition < input->topic->partitions; partition++) {
@@ -75,8 +75,8 @@ static void create_tasks(struct run_processor *processor)
             if (processor->declaration->inputs[i]->role == MR_IN_GLOBAL)
                 log->task = processor->task_count;
             struct task *task = processor->tasks[log->task].task;
-            log->slot = task->input_count;
-            (void)task_add_input(task, (uint16_t)i, partition, topic, &start);
+            log->slot = task_request(task)->input_count;
+            task_add_input(task, (uint16_t)i, partition, topic, &start);
         }
     }
 }
@@ -85,10 +85,10 @@ static void create_tasks(struct run_processor *processor)
 static void set_target_sizes(const struct run_processor *processor)
 {
     for (uint32_t i = 0; i < processor->task_count + processor->has_globals; i++) {
-        struct task *task = processor->tasks[i].task;
-        for (size_t j = 0; j < task->target_count; j++) {
+        struct task_request *request = task_request(processor->tasks[i].task);
+        for (size_t j = 0; j < request->target_count; j++) {
             const struct run_topic *topic = processor->targets[j];
-            task->targets[j] = (struct task_target){
+            request->targets[j] = (struct task_target){
                 .partitions = topic ? topic->partitions : (int32_t)processor->task_count,
                 .size_max = TARGET_SIZE_MAX,
             };
@@ -132,15 +132,16 @@ static void number_records(struct run_processor *processor)
 static void report_lines(
     const struct driver *driver, const struct run_processor *processor, const struct task *task)
 {
+    const struct task_result *result = task_result(task);
     char lost[64];
     const char *name = processor->declaration->name;
-    for (size_t i = 0; i < task->line_count; i++)
+    for (size_t i = 0; i < result->line_count; i++)
         driver->config.line(
-            driver->config.context, name, task->lines[i].level, task->lines[i].text);
-    if (!task->lines_lost)
+            driver->config.context, name, result->lines[i].level, result->lines[i].text);
+    if (!result->lines_lost)
         return;
     (void)snprintf(
-        lost, sizeof(lost), "%llu more lines are dropped", (unsigned long long)task->lines_lost);
+        lost, sizeof(lost), "%llu more lines are dropped", (unsigned long long)result->lines_lost);
     driver->config.line(driver->config.context, name, MR_LOG_WARNING, lost);
 }
 
@@ -180,24 +181,25 @@ static void end_tasks(const struct driver *driver, const struct run_processor *p
 static int run_task(struct driver *driver, struct run_processor *processor, struct task *task,
     struct driver_failure *ret)
 {
+    const struct task_result *result = task_result(task);
     int retries = 0, r = 0;
     do {
-        task->now_ms = driver->clock_ms;
+        task_request(task)->now_ms = driver->clock_ms;
         driver->running_processor = processor;
         driver->running = task;
         task_run(task, TASK_STEP);
         task_release_chunks(task);
         report_lines(driver, processor, task);
-        if (task->status == TASK_SEALED && run_commit(driver, processor, task))
+        if (result->status == TASK_SEALED && run_commit(driver, processor, task))
             return run_failed(driver, processor, ret, "it has written a record that is too large");
-        retries = task->status == TASK_RETRY ? retries + 1 : 0;
+        retries = result->status == TASK_RETRY ? retries + 1 : 0;
         if (retries == RETRIES_MAX)
-            r = run_failed(driver, processor, ret, "%s (%d times)", task->reason, retries);
-        else if (task->status == TASK_FAILED)
-            r = run_failed(driver, processor, ret, "%s", task->reason);
-    } while (r == 0 && (task->more || retries));
+            r = run_failed(driver, processor, ret, "%s (%d times)", result->reason, retries);
+        else if (result->status == TASK_FAILED)
+            r = run_failed(driver, processor, ret, "%s", result->reason);
+    } while (r == 0 && (result->more || retries));
     if (r)
-        ret->tag = run_find_tag(processor, &task->failed_at);
+        ret->tag = run_find_tag(processor, &result->failed_at);
     return r;
 }
 
@@ -211,8 +213,7 @@ static void give_chunk(struct driver *driver, struct run_log *log, struct run_ta
     memcpy(buffer->data, log->chunk.data, log->chunk.len);
     buffer->len = log->chunk.len;
     log->chunk.len = 0;
-    input_reader_add_chunk(&task->task->inputs[log->slot].reader, buffer, log->chunk_end,
-        (struct aborted_batches){ 0 });
+    task_add_chunk(task->task, log->slot, (struct task_chunk){ buffer, log->chunk_end });
     task->has_input = true;
 }
 
@@ -223,13 +224,14 @@ static int call_wall_timers(struct driver *driver, struct run_processor *process
     while (processor->declaration->timer) {
         struct task *next = processor->tasks[0].task;
         for (uint32_t i = 1; i < processor->task_count; i++) {
-            if (processor->tasks[i].task->next_wall_ms < next->next_wall_ms)
+            if (task_result(processor->tasks[i].task)->next_wall_ms <
+                task_result(next)->next_wall_ms)
                 next = processor->tasks[i].task;
         }
-        if (next->next_wall_ms > until)
+        if (task_result(next)->next_wall_ms > until)
             return 0;
-        if (next->next_wall_ms > driver->clock_ms)
-            driver->clock_ms = next->next_wall_ms;
+        if (task_result(next)->next_wall_ms > driver->clock_ms)
+            driver->clock_ms = task_result(next)->next_wall_ms;
         int r = run_task(driver, processor, next, ret);
         if (r)
             return r;
@@ -254,7 +256,7 @@ static void set_internal_time(const struct run_processor *processor, int64_t tim
         for (size_t j = 0; processor->settings->internal[i] && j < (size_t)input->topic->partitions;
              j++) {
             const struct run_log *log = &processor->logs[input->first_log + j];
-            processor->tasks[log->task].task->inputs[log->slot].time.clock.time = time;
+            task_request(processor->tasks[log->task].task)->inputs[log->slot].time = time;
         }
     }
 }
@@ -292,8 +294,8 @@ static int finish_tasks(
     int r = 0;
     for (uint32_t i = 0; i < processor->task_count; i++) {
         struct task *task = processor->tasks[i].task;
-        task->finish = true;
-        while (r == 0 && !task->finished)
+        task_request(task)->finish = true;
+        while (r == 0 && !task_result(task)->finished)
             r = run_task(driver, processor, task, ret);
     }
     return r;
@@ -308,12 +310,12 @@ static int close_passed_windows(
     for (uint32_t i = 0; r == 0 && i < processor->task_count; i++) {
         struct task *task = processor->tasks[i].task;
         int64_t newest = TASK_NO_TIME;
-        for (size_t j = 0; j < task->input_count; j++) {
-            if (task->inputs[j].time.clock.time > newest)
-                newest = task->inputs[j].time.clock.time;
+        for (size_t j = 0; j < task_request(task)->input_count; j++) {
+            if (task_input_clock(task, j).time > newest)
+                newest = task_input_clock(task, j).time;
         }
-        for (size_t j = 0; j < task->input_count; j++)
-            task->inputs[j].active = task->inputs[j].time.clock.time == newest;
+        for (size_t j = 0; j < task_request(task)->input_count; j++)
+            task_request(task)->inputs[j].active = task_input_clock(task, j).time == newest;
         r = run_task(driver, processor, task, ret);
     }
     return r;

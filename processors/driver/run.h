@@ -24,7 +24,7 @@ struct run_topic {
 /* An input partition. */
 struct run_log {
     uint32_t task; /* index in run_processor.tasks */
-    size_t slot;   /* index in task.inputs */
+    size_t slot;   /* index of the task's input */
     int64_t next_offset;
     struct out chunk;  /* the records that the task gets next */
     int64_t chunk_end; /* the offset after the last one */
@@ -81,9 +81,9 @@ struct driver {
 void run_add_topics(
     struct driver *driver, struct run_processor *processor, const struct selected_processor *from);
 void run_topics_done(struct driver *driver);
-/* Pass on the records of a sealed write batch, in the order in which they were written. That is the
- * order of the undo log. Returns 0 or -E2BIG. */
-int run_commit(struct driver *driver, struct run_processor *processor, const struct task *task);
+/* Pass on the records of a sealed write batch, in the order in which they were written.
+ * Returns 0 or -E2BIG. */
+int run_commit(struct driver *driver, struct run_processor *processor, struct task *task);
 
 /* ---- run.c ----------------------------------------------------------------------------------- */
 

@@ -102,25 +102,23 @@ static int deliver(struct driver *driver, struct run_processor *processor,
     return 0;
 }
 
-int run_commit(struct driver *driver, struct run_processor *processor, const struct task *task)
+int run_commit(struct driver *driver, struct run_processor *processor, struct task *task)
 {
-    size_t changelogs = processor->settings->output_count, dead = task->target_count - 1;
-    mem_grow(driver->readers, &driver->reader_capacity, task->batch_count);
-    for (size_t i = 0; i < task->batch_count; i++) {
-        const struct sealed_batch *sealed = &task->batches[i];
+    const struct task_result *result = task_result(task);
+    size_t changelogs = processor->settings->output_count, dead = task_target_dead_letters(task);
+    mem_grow(driver->readers, &driver->reader_capacity, result->batch_count);
+    for (size_t i = 0; i < result->batch_count; i++) {
+        const struct sealed_batch *sealed = &result->batches[i];
         struct batch_view batch;
-        CHECK(
-            batch_parse(bytes_of(task->sealed.data + sealed->at, sealed->len), &batch) == BATCH_OK);
+        CHECK(batch_parse(bytes_of(result->sealed.data + sealed->at, sealed->len), &batch) ==
+              BATCH_OK);
         record_reader_init(&driver->readers[i], &batch, batch.records);
         if (sealed->target >= changelogs && sealed->target < dead)
-            task->stores[sealed->target - changelogs].log_next += sealed->count;
+            task_request(task)->log_next[sealed->target - changelogs] += sealed->count;
     }
-    for (size_t i = 0; i < task->undo_log.count; i++) {
-        size_t index;
+    for (size_t cursor = 0, index; task_next_written(task, &cursor, &index);) {
         struct record_view record;
-        if (!outputs_find_batch(&task->undo_log.entries[i], &index))
-            continue;
-        const struct sealed_batch *sealed = &task->batches[index];
+        const struct sealed_batch *sealed = &result->batches[index];
         if (sealed->target >= changelogs && sealed->target < dead)
             continue;
         CHECK(record_next(&driver->readers[index], &record));

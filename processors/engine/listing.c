@@ -88,10 +88,10 @@ static void list_runner(struct listing *listing, const struct runner *runner)
 {
     struct processors_info *info = &listing->info;
     for (size_t i = 0; i < runner->input_count; i++) {
-        const struct task_input *input = &runner->task->inputs[i];
+        const struct task_checkpoint_input *input = &runner->loop.result->progress.inputs[i];
         list_position(listing, runner->owner->storage, &input->topic,
-            runner->processor->settings.inputs[input->input], input->partition,
-            committed_position(runner, &runner->inputs[i]), input->stop_at);
+            runner->processor->settings.inputs[runner->loop.request->inputs[i].input],
+            input->partition, committed_position(runner, &runner->inputs[i]), input->stop_at);
     }
     list_failure(listing, runner);
     info->records += runner->committed_counters.records;

@@ -310,9 +310,10 @@ static void processor_trial_run(struct work_job *job)
     struct processor *processor = container_of(job, struct processor, trial_job);
     struct task *task = processor->trial;
     processor_run_task(processor, task, TASK_CREATE);
-    processor->trial_status = task->status;
-    if (task->status != TASK_IDLE)
-        (void)snprintf(processor->reason, sizeof(processor->reason), "%s", task->reason);
+    processor->trial_status = task_result(task)->status;
+    if (task_result(task)->status != TASK_IDLE)
+        (void)snprintf(
+            processor->reason, sizeof(processor->reason), "%s", task_result(task)->reason);
     processor_run_task(processor, task, TASK_END);
 }
 

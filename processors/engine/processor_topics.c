@@ -188,7 +188,7 @@ int processor_check_checkpoints(struct processor *processor)
         struct task *task = task_create(&processor->settings, i);
         status = task_apply_checkpoint(task, &checkpoint);
         if (status)
-            (void)processor_refuse(processor, "%s", task->reason);
+            (void)processor_refuse(processor, "%s", task_result(task)->reason);
         task_destroy(task);
         task_checkpoint_done(&checkpoint);
     }

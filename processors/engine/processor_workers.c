@@ -120,10 +120,10 @@ struct processor_worker *processor_worker(
     const struct processor *processor, const struct task *task)
 {
     size_t i = 0;
-    if (task->index != TASK_GLOBAL)
-        return &processor->workers[(size_t)task->index % processor->worker_count];
+    if (task_index(task) != TASK_GLOBAL)
+        return &processor->workers[(size_t)task_index(task) % processor->worker_count];
     while (i + 1 < processor->worker_count &&
-           !(processor->workers[i].globals && processor->workers[i].globals->task == task))
+           !(processor->workers[i].globals && processor->workers[i].globals->loop.task == task))
         i++;
     return &processor->workers[i];
 }
@@ -160,6 +160,6 @@ uint64_t processor_progress(
         *ret_callback = (int)running;
         return progress;
     }
-    *ret_callback = atomic_load_explicit(&task->stage->running, memory_order_relaxed);
-    return atomic_load_explicit(&task->stage->progress, memory_order_relaxed);
+    *ret_callback = atomic_load_explicit(&task_stage(task)->running, memory_order_relaxed);
+    return atomic_load_explicit(&task_stage(task)->progress, memory_order_relaxed);
 }

@@ -92,7 +92,7 @@ static bool watch_processor(struct processor *processor)
         struct runner *runner = processor->runners[i];
         if (!runner->job_running)
             continue;
-        watch_check(processor, runner->task, &runner->watch);
+        watch_check(processor, runner->loop.task, &runner->watch);
         running = true;
     }
     return running;

@@ -69,14 +69,15 @@ int message_choose_read(struct bytes bytes, struct arena *arena, struct message_
 
 /* ---- opening a task -------------------------------------------------------------------------- */
 
-void message_open_write(const struct task *task, struct out *out)
+void message_open_write(struct task *task, struct out *out)
 {
-    out_u64(out, task->remote);
-    out_u32(out, (uint32_t)task->index);
-    out_u32(out, (uint32_t)task->input_count);
-    for (size_t i = 0; i < task->input_count; i++)
-        out_u16(out, task->inputs[i].input);
-    task_encode_checkpoint(task, out);
+    const struct task_request *request = task_request(task);
+    out_u64(out, task_remote(task));
+    out_u32(out, (uint32_t)task_index(task));
+    out_u32(out, (uint32_t)request->input_count);
+    for (size_t i = 0; i < request->input_count; i++)
+        out_u16(out, request->inputs[i].input);
+    task_checkpoint_write(&task_result(task)->progress, out);
 }
 
 static int open_task(const uint8_t *inputs, const struct task_checkpoint *start, struct task *task)
@@ -84,14 +85,14 @@ static int open_task(const uint8_t *inputs, const struct task_checkpoint *start,
     for (size_t i = 0; i < start->input_count; i++) {
         const struct task_checkpoint_input *input = &start->inputs[i];
         uint16_t declared = le_get16(inputs + 2 * i);
-        if (declared >= task->settings->input_count)
+        if (declared >= task_settings(task)->input_count)
             return -EBADMSG;
-        (void)task_add_input(task, declared, input->partition, input->topic, input);
+        task_add_input(task, declared, input->partition, input->topic, input);
     }
     if (task_apply_checkpoint(task, start))
         return -EBADMSG;
     for (size_t i = 0; i < start->store_count; i++)
-        task->stores[i].changelog = start->stores[i].changelog;
+        task_set_changelog(task, i, start->stores[i].changelog, start->stores[i].log_start);
     return 0;
 }
 
@@ -122,7 +123,7 @@ int message_open_read(struct cursor *from, const struct task_settings *settings,
 void message_chunk_write(const struct task *task, bool store, size_t index,
     const struct input_chunk *chunk, int64_t place, struct out *out)
 {
-    out_u64(out, task->remote);
+    out_u64(out, task_remote(task));
     out_u8(out, store);
     out_u32(out, (uint32_t)index);
     out_u64(out, chunk->end_offset);
@@ -135,6 +136,7 @@ void message_chunk_write(const struct task *task, bool store, size_t index,
 
 int message_chunk_read(struct cursor *from, struct task *task, struct message_chunk *ret)
 {
+    const struct task_request *request = task_request(task);
     bool store = cursor_u8(from);
     uint32_t index = cursor_u32(from);
     *ret = (struct message_chunk){
@@ -142,10 +144,10 @@ int message_chunk_read(struct cursor *from, struct task *task, struct message_ch
     };
     size_t count = cursor_count(from, 8);
     if (from->bad || from->left != 8 * count ||
-        index >= (store ? task->settings->store_count : task->input_count) || ret->place < -1 ||
+        index >= (store ? request->store_count : request->input_count) || ret->place < -1 ||
         ret->place > SHARED_INPUT_BYTES - (int64_t)ret->len)
         return -EBADMSG;
-    ret->reader = store ? &task->stores[index].changelog_reader : &task->inputs[index].reader;
+    ret->reader = task_reader(task, store, index);
     ret->aborted = (struct aborted_batches){ count ? mem_alloc(8 * count) : NULL, count };
     for (size_t i = 0; i < count; i++)
         ret->aborted.offsets[i] = cursor_i64(from);
@@ -154,35 +156,36 @@ int message_chunk_read(struct cursor *from, struct task *task, struct message_ch
 
 /* ---- jobs ------------------------------------------------------------------------------------ */
 
-void message_run_write(const struct task *task, enum task_job job, struct out *out)
+void message_run_write(
+    uint64_t number, enum task_job job, const struct task_request *request, struct out *out)
 {
-    out_u64(out, task->remote);
+    out_u64(out, number);
     out_u8(out, (uint8_t)job);
     if (job == TASK_QUERY) {
-        query_write(task, out);
+        query_write(request->query, out);
         return;
     }
-    out_u64(out, task->now_ms);
-    out_u64(out, task->advance_to);
-    out_u8(out, task->finish);
-    out_u64(out, task->write_batch_bytes);
-    out_u64(out, task->write_batch_bytes_max);
-    for (size_t i = 0; i < task->input_count; i++) {
-        out_u8(out, task->inputs[i].active);
-        out_u8(out, task->inputs[i].stored);
-        out_u64(out, task->inputs[i].skip_to);
-        if (task->inputs[i].internal)
-            out_u64(out, task->inputs[i].time.clock.time);
+    out_u64(out, request->now_ms);
+    out_u64(out, request->advance_to);
+    out_u8(out, request->finish);
+    out_u64(out, request->write_batch_bytes);
+    out_u64(out, request->write_batch_bytes_max);
+    for (size_t i = 0; i < request->input_count; i++) {
+        out_u8(out, request->inputs[i].active);
+        out_u8(out, request->inputs[i].stored);
+        out_u64(out, request->inputs[i].skip_to);
+        if (request->inputs[i].internal)
+            out_u64(out, request->inputs[i].time);
     }
-    for (size_t i = 0; i < task->target_count; i++) {
-        out_u32(out, (uint32_t)task->targets[i].partitions);
-        out_u64(out, task->targets[i].size_max);
+    for (size_t i = 0; i < request->target_count; i++) {
+        out_u32(out, (uint32_t)request->targets[i].partitions);
+        out_u64(out, request->targets[i].size_max);
     }
-    for (size_t i = 0; i < task->settings->store_count; i++)
-        out_u64(out, task->stores[i].log_next);
-    out_u32(out, (uint32_t)task->skip_count);
-    for (size_t i = 0; i < task->skip_count; i++) {
-        const struct task_skip *skip = &task->skips[i];
+    for (size_t i = 0; i < request->store_count; i++)
+        out_u64(out, request->log_next[i]);
+    out_u32(out, (uint32_t)request->skip_count);
+    for (size_t i = 0; i < request->skip_count; i++) {
+        const struct task_skip *skip = &request->skips[i];
         out_u64(out, skip->place.offset);
         out_u32(out, (uint32_t)skip->place.partition);
         out_u16(out, skip->place.input);
@@ -191,7 +194,7 @@ void message_run_write(const struct task *task, enum task_job job, struct out *o
     }
 }
 
-static void read_skips(struct cursor *from, struct arena *arena, struct task *task)
+static void read_skips(struct cursor *from, struct arena *arena, struct task_request *request)
 {
     size_t count = cursor_count_max(from, SKIP_SIZE, SKIPS_MAX);
     struct task_skip *skips = arena_alloc(arena, (count + 1) * sizeof(*skips));
@@ -204,39 +207,39 @@ static void read_skips(struct cursor *from, struct arena *arena, struct task *ta
         skips[i].reason = cursor_sized_text(from, arena);
         from->bad |= !skips[i].reason;
     }
-    task->skips = skips;
-    task->skip_count = from->bad ? 0 : count;
+    request->skips = skips;
+    request->skip_count = from->bad ? 0 : count;
 }
 
 int message_run_read(
-    struct cursor *from, struct arena *arena, struct task *task, enum task_job *ret)
+    struct cursor *from, struct arena *arena, struct task_request *request, enum task_job *ret)
 {
     uint8_t job = cursor_u8(from);
     *ret = (enum task_job)job;
     if (job == TASK_QUERY) {
-        query_read(from, task);
+        query_read(from, request->store_count, request->query);
         return cursor_end(from);
     }
-    task->now_ms = cursor_i64(from);
-    task->advance_to = cursor_i64(from);
-    task->finish = cursor_u8(from);
-    task->write_batch_bytes = (size_t)cursor_i64(from);
-    task->write_batch_bytes_max = (size_t)cursor_i64(from);
-    for (size_t i = 0; i < task->input_count; i++) {
-        task->inputs[i].active = cursor_u8(from);
-        task->inputs[i].stored = cursor_u8(from);
-        task->inputs[i].skip_to = cursor_i64(from);
-        if (task->inputs[i].internal)
-            task->inputs[i].time.clock.time = cursor_i64(from);
+    request->now_ms = cursor_i64(from);
+    request->advance_to = cursor_i64(from);
+    request->finish = cursor_u8(from);
+    request->write_batch_bytes = (size_t)cursor_i64(from);
+    request->write_batch_bytes_max = (size_t)cursor_i64(from);
+    for (size_t i = 0; i < request->input_count; i++) {
+        request->inputs[i].active = cursor_u8(from);
+        request->inputs[i].stored = cursor_u8(from);
+        request->inputs[i].skip_to = cursor_i64(from);
+        if (request->inputs[i].internal)
+            request->inputs[i].time = cursor_i64(from);
     }
-    for (size_t i = 0; i < task->target_count; i++) {
-        task->targets[i].partitions = cursor_i32(from);
-        task->targets[i].size_max = (size_t)cursor_i64(from);
-        if (job == TASK_STEP && task->targets[i].partitions < 1)
+    for (size_t i = 0; i < request->target_count; i++) {
+        request->targets[i].partitions = cursor_i32(from);
+        request->targets[i].size_max = (size_t)cursor_i64(from);
+        if (job == TASK_STEP && request->targets[i].partitions < 1)
             from->bad = true;
     }
-    for (size_t i = 0; i < task->settings->store_count; i++)
-        task->stores[i].log_next = cursor_i64(from);
-    read_skips(from, arena, task);
+    for (size_t i = 0; i < request->store_count; i++)
+        request->log_next[i] = cursor_i64(from);
+    read_skips(from, arena, request);
     return job > TASK_END ? -EBADMSG : cursor_end(from);
 }

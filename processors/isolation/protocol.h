@@ -11,8 +11,7 @@
  *                                                ◀─   RESULT (result.h)
  *
  * Only LOAD and RUN have an answer, and the broker sends nothing while it waits for one. The broker
- * has a copy of each task (`struct task`), which never runs: it holds the chunks until the worker
- * process has processed them, and gets the results.
+ * has a proxy of each task: see task/proxy.h.
  *
  * To add a field or a message, raise PROTOCOL_VERSION: both sides refuse any other version. They
  * only differ if an embedding program starts a worker program of another version.
@@ -23,7 +22,7 @@
 #ifndef PROCESSORS_ISOLATION_PROTOCOL_H
 #define PROCESSORS_ISOLATION_PROTOCOL_H
 
-#include "processors/task/task.h"
+#include "processors/task/proxy.h"
 #include "protocol/base/cursor_sized.h"
 
 enum { PROTOCOL_VERSION = 7 };
@@ -68,12 +67,12 @@ int message_choose_read(
 /* The messages OPEN, CHUNK and RUN begin with the number of their task, which the worker process
  * reads first (cursor_i64). */
 
-void message_open_write(const struct task *task, struct out *out);
+void message_open_write(struct task *task, struct out *out);
 /* Create the task with the given settings. */
 int message_open_read(
     struct cursor *from, const struct task_settings *settings, struct task **ret) MUST_CHECK;
 
-/* `store`: the chunk is from the changelog of store `index`; otherwise from task.inputs[index].
+/* `store`: the chunk is from the changelog of store `index`; otherwise from the input `index`.
  * `place`: where its batches are in the shared memory (shared_place); -1: they are the data of this
  * message. */
 void message_chunk_write(const struct task *task, bool store, size_t index,
@@ -88,10 +87,11 @@ struct message_chunk {
 int message_chunk_read(
     struct cursor *from, struct task *task, struct message_chunk *ret) MUST_CHECK;
 
-/* RUN has all fields of a task that are marked "set by the loop". The skipped records are in the
- * arena, which must outlive the job. */
-void message_run_write(const struct task *task, enum task_job job, struct out *out);
-int message_run_read(
-    struct cursor *from, struct arena *arena, struct task *task, enum task_job *ret) MUST_CHECK;
+/* RUN has the job and the request. The skipped records are in the arena, which must outlive the
+ * job. The two sides' requests have the same inputs, targets and stores. */
+void message_run_write(
+    uint64_t number, enum task_job job, const struct task_request *request, struct out *out);
+int message_run_read(struct cursor *from, struct arena *arena, struct task_request *request,
+    enum task_job *ret) MUST_CHECK;
 
 #endif

@@ -15,9 +15,8 @@ static struct state_cursor get_cursor(struct cursor *from)
     return cursor;
 }
 
-void query_write(const struct task *task, struct out *out)
+void query_write(const struct task_query *query, struct out *out)
 {
-    const struct task_query *query = task->query;
     out_u32(out, query->store);
     out_sized(out, query->from);
     out_sized(out, query->to);
@@ -26,16 +25,15 @@ void query_write(const struct task *task, struct out *out)
     out_u32(out, (uint32_t)query->rows_max);
 }
 
-void query_read(struct cursor *from, struct task *task)
+void query_read(struct cursor *from, size_t store_count, struct task_query *query)
 {
-    struct task_query *query = task->query;
     query->store = cursor_u32(from);
     query->from = cursor_sized(from);
     query->to = cursor_sized(from);
     query->time = cursor_i64(from);
     query->cursor = get_cursor(from);
     query->rows_max = cursor_u32(from);
-    from->bad |= query->store >= task->settings->store_count;
+    from->bad |= query->store >= store_count;
 }
 
 void query_result_write(const struct task_query *query, struct out *out)
@@ -45,9 +43,8 @@ void query_result_write(const struct task_query *query, struct out *out)
     put_cursor(&query->cursor, out);
 }
 
-const char *query_result_accept(struct task *task, struct bytes head, struct out *rows)
+const char *query_result_accept(struct task_query *query, struct bytes head, struct out *rows)
 {
-    struct task_query *query = task->query;
     struct cursor from = cursor_of(head);
     bool done = cursor_u8(&from);
     size_t count = cursor_u32(&from);

@@ -2,18 +2,19 @@
 #ifndef PROCESSORS_ISOLATION_QUERY_MESSAGE_H
 #define PROCESSORS_ISOLATION_QUERY_MESSAGE_H
 
-#include "processors/task/task.h"
+#include "processors/task/query.h"
 #include "protocol/base/cursor_sized.h"
 
-/* Append the query that the broker has set in the task. */
-void query_write(const struct task *task, struct out *out);
-/* Read a query into task->query. Its keys point into the message. */
-void query_read(struct cursor *from, struct task *task);
+/* Append a query. */
+void query_write(const struct task_query *query, struct out *out);
+/* Read a query. Its keys point into the message. */
+void query_read(struct cursor *from, size_t store_count, struct task_query *query);
 
 /* Append the fields of the result. Its data are query.rows. */
 void query_result_write(const struct task_query *query, struct out *out);
-/* Check a result, and store it in task->query. `rows` has the data and gets other memory. Returns
+/* Check a result, and store it in the query. `rows` has the data and gets other memory. Returns
  * NULL, or an error message. */
-const char *query_result_accept(struct task *task, struct bytes head, struct out *rows) MUST_CHECK;
+const char *query_result_accept(
+    struct task_query *query, struct bytes head, struct out *rows) MUST_CHECK;
 
 #endif

@@ -12,6 +12,7 @@
 
 #include "protocol/base/cursor_sized.h"
 #include "protocol/base/mem.h"
+#include "protocol/base/numbers.h"
 
 enum {
     TEXT_MAX = 1024,     /* longest name of a counter, and longest line */
@@ -27,44 +28,44 @@ enum {
  * checkpoint for each input, with room for more fields. */
 enum { HEAD_SIZE = 2 << 20, INPUT_SIZE = 200 };
 
-size_t result_head_max(const struct task *task)
+size_t result_head_max(const struct task_result *result)
 {
-    return HEAD_SIZE + INPUT_SIZE * task->input_count;
+    return HEAD_SIZE + INPUT_SIZE * result->progress.input_count;
 }
 
 /* ---- writing --------------------------------------------------------------------------------- */
 
-void result_write(const struct task *task, struct out *out)
+void result_write(const struct task_result *result, struct out *out)
 {
-    out_u8(out, (uint8_t)task->status);
-    out_u8(out, task->more);
-    out_sized_text(out, task->reason);
-    out_u64(out, task->failed_at.offset);
-    out_u32(out, (uint32_t)task->failed_at.partition);
-    out_u16(out, task->failed_at.input);
-    out_u64(out, task->watermark);
-    out_u64(out, task->next_due);
-    out_u64(out, task->next_wall_ms);
-    out_u8(out, task->finished);
-    out_u64(out, task->lines_lost);
-    out_u32(out, (uint32_t)task->line_count);
-    for (size_t i = 0; i < task->line_count; i++) {
-        out_u32(out, (uint32_t)task->lines[i].level);
-        out_sized_text(out, task->lines[i].text);
+    out_u8(out, (uint8_t)result->status);
+    out_u8(out, result->more);
+    out_sized_text(out, result->reason);
+    out_u64(out, result->failed_at.offset);
+    out_u32(out, (uint32_t)result->failed_at.partition);
+    out_u16(out, result->failed_at.input);
+    out_u64(out, result->progress.watermark);
+    out_u64(out, result->next_due);
+    out_u64(out, result->next_wall_ms);
+    out_u8(out, result->finished);
+    out_u64(out, result->lines_lost);
+    out_u32(out, (uint32_t)result->line_count);
+    for (size_t i = 0; i < result->line_count; i++) {
+        out_u32(out, (uint32_t)result->lines[i].level);
+        out_sized_text(out, result->lines[i].text);
     }
-    out_u32(out, (uint32_t)task->metric_count);
-    for (size_t i = 0; i < task->metric_count; i++) {
-        out_sized_text(out, task->metrics[i].name);
-        out_u64(out, task->metrics[i].value);
+    out_u32(out, (uint32_t)result->metric_count);
+    for (size_t i = 0; i < result->metric_count; i++) {
+        out_sized_text(out, result->metrics[i].name);
+        out_u64(out, result->metrics[i].value);
     }
-    out_u32(out, (uint32_t)task->batch_count);
-    for (size_t i = 0; i < task->batch_count; i++) {
-        out_u32(out, task->batches[i].target);
-        out_u32(out, (uint32_t)task->batches[i].partition);
-        out_u32(out, (uint32_t)task->batches[i].len);
+    out_u32(out, (uint32_t)result->batch_count);
+    for (size_t i = 0; i < result->batch_count; i++) {
+        out_u32(out, result->batches[i].target);
+        out_u32(out, (uint32_t)result->batches[i].partition);
+        out_u32(out, (uint32_t)result->batches[i].len);
     }
-    out_sized(
-        out, bytes_of(task->checkpoint.len ? task->checkpoint.data : NULL, task->checkpoint.len));
+    out_sized(out,
+        bytes_of(result->checkpoint.len ? result->checkpoint.data : NULL, result->checkpoint.len));
 }
 
 /* ---- small parts ----------------------------------------------------------------------------- */
@@ -80,29 +81,29 @@ static char *read_text(struct cursor *from)
     return mem_strndup((const char *)text.data, text.len);
 }
 
-static void read_lines(struct cursor *from, struct task *task)
+static void read_lines(struct cursor *from, struct task_result *result)
 {
-    task->lines_lost = cursor_u64(from);
+    result->lines_lost = cursor_u64(from);
     size_t count = cursor_count_max(from, 8, TASK_LINES_MAX);
     for (size_t i = 0; i < count; i++) {
         int level = (int)cursor_u32(from);
         char *text = read_text(from);
         if (text)
-            task->lines[task->line_count++] = (struct task_line){ level, text };
+            result->lines[result->line_count++] = (struct task_line){ level, text };
     }
 }
 
-/* Counters are only added, and keep their places. The loop's thread may read their names while this
+/* Counters are only added, and keep their order. The loop's thread may read their names while this
  * runs, so a name never changes. */
-static void read_metrics(struct cursor *from, struct task *task)
+static void read_metrics(struct cursor *from, struct task_result *result)
 {
     size_t count = cursor_count_max(from, 12, TASK_METRICS_MAX);
-    from->bad |= count < task->metric_count;
+    from->bad |= count < result->metric_count;
     for (size_t i = 0; i < count && !from->bad; i++) {
-        struct task_metric *metric = &task->metrics[i];
+        struct task_metric *metric = &result->metrics[i];
         char *name = read_text(from);
         int64_t value = cursor_i64(from);
-        bool known = i < task->metric_count;
+        bool known = i < result->metric_count;
         if (from->bad || (known && strcmp(name, metric->name) != 0)) {
             from->bad = true;
             mem_free(name);
@@ -111,7 +112,7 @@ static void read_metrics(struct cursor *from, struct task *task)
             mem_free(name);
         } else {
             *metric = (struct task_metric){ name, value };
-            task->metric_count++;
+            result->metric_count++;
         }
     }
 }
@@ -121,28 +122,26 @@ static bool time_is_valid(int64_t time)
     return time == TASK_NO_TIME || (time >= 0 && time < TIME_LIMIT);
 }
 
-bool result_place_is_sent(const struct task *task, const struct task_place *place)
+bool result_place_is_sent(struct task *task, const struct task_place *place)
 {
-    for (size_t i = 0; i < task->input_count; i++) {
-        const struct task_input *input = &task->inputs[i];
-        if (input->input == place->input && input->partition == place->partition)
-            return place->offset >= input->reader.position &&
-                   place->offset < input_reader_sent_end(&input->reader);
-    }
-    return false;
+    size_t i = task_find_input(task, place);
+    return i != SIZE_MAX && place->offset >= task_result(task)->progress.inputs[i].position &&
+           place->offset < input_reader_sent_end(task_reader(task, false, i));
 }
 
 /* ---- record batches -------------------------------------------------------------------------- */
 
-static const char *check_batch(struct task *task, const struct sealed_batch *batch, int32_t *count)
+static const char *check_batch(
+    struct task *task, struct sealed_batch *batch, struct compressor *compressor)
 {
-    if (batch->target >= task->target_count)
+    const struct task_request *request = task_request(task);
+    if (batch->target >= request->target_count)
         return "a record batch for a topic that is not declared";
-    const struct task_target *target = &task->targets[batch->target];
+    const struct task_target *target = &request->targets[batch->target];
     bool changelog = batch->target >= task_target_changelog(task, 0) &&
                      batch->target < task_target_dead_letters(task);
     if (batch->partition < 0 || batch->partition >= target->partitions ||
-        (changelog && batch->partition != task->index))
+        (changelog && batch->partition != task_index(task)))
         return "a record batch for another partition";
     struct batch_rules rules = {
         .client = true,
@@ -155,54 +154,57 @@ static const char *check_batch(struct task *task, const struct sealed_batch *bat
     };
     struct batch_view view;
     struct batch_verdict verdict;
-    uint8_t *at = task->sealed.data + batch->at;
-    batch_validate(bytes_of(at, batch->len), &rules, &task->compressor, &view, &verdict);
+    uint8_t *at = task_result(task)->sealed.data + batch->at;
+    batch_validate(bytes_of(at, batch->len), &rules, compressor, &view, &verdict);
     if (verdict.outcome != BATCH_OK || verdict.rebuild)
         return batch_outcome_text(verdict.outcome ? verdict.outcome : BATCH_BAD_RECORDS);
     if (view.attributes & ~BATCH_ATTRIBUTE_CODEC || view.producer_id != -1)
         return "a record batch of a producer or of a transaction";
     batch_set_timestamp(at, false, verdict.max_timestamp);
-    *count = view.count;
+    batch->count = view.count;
     return NULL;
 }
 
-/* Read the list of batches. They must cover all bytes of task->sealed. */
-static const char *read_batches(struct cursor *from, struct task *task)
+/* Read the list of batches. They must cover all bytes of result->sealed. */
+static const char *read_batches(
+    struct cursor *from, struct task *task, struct compressor *compressor)
 {
+    struct task_result *result = task_edit_result(task);
     size_t count = cursor_count_max(from, 12, BATCHES_MAX), at = 0;
-    mem_grow(task->batches, &task->batch_capacity, count);
+    mem_grow(result->batches, &result->batch_capacity, count);
     for (size_t i = 0; i < count; i++) {
-        struct sealed_batch *batch = &task->batches[i];
+        struct sealed_batch *batch = &result->batches[i];
         batch->target = cursor_u32(from);
         batch->partition = cursor_i32(from);
         batch->at = at;
         batch->len = cursor_u32(from);
-        if (from->bad || batch->len > task->sealed.len - at)
+        if (from->bad || batch->len > result->sealed.len - at)
             return "record batches that are cut short";
-        const char *fault = check_batch(task, batch, &batch->count);
+        const char *fault = check_batch(task, batch, compressor);
         if (fault)
             return fault;
         at += batch->len;
     }
-    task->batch_count = count;
-    return at == task->sealed.len ? NULL : "bytes after its record batches";
+    result->batch_count = count;
+    return at == result->sealed.len ? NULL : "bytes after its record batches";
 }
 
 /* ---- the checkpoint -------------------------------------------------------------------------- */
 
 static const char *check_progress(const struct task *task, const struct task_checkpoint *checkpoint)
 {
-    const struct task_counters *last = &task->counters;
-    if (checkpoint->seq != task->seq + 1)
+    const struct task_settings *settings = task_settings(task);
+    const struct task_checkpoint *progress = &task_result(task)->progress;
+    const struct task_counters *last = &progress->counters, *next = &checkpoint->counters;
+    if (checkpoint->seq != progress->seq + 1)
         return "a checkpoint with a wrong number";
-    if (checkpoint->records < last->records || checkpoint->emitted < last->emitted ||
-        checkpoint->late < last->late || checkpoint->dropped < last->dropped ||
-        checkpoint->dead < last->dead || checkpoint->ahead < last->ahead)
+    if (next->records < last->records || next->emitted < last->emitted || next->late < last->late ||
+        next->dropped < last->dropped || next->dead < last->dead || next->ahead < last->ahead)
         return "a checkpoint whose counters go back";
     if (!checkpoint->emitting)
         return NULL;
     uint16_t store = checkpoint->emitting_store;
-    if (store >= task->settings->store_count || !task->stores[store].windows ||
+    if (store >= settings->store_count || !settings->stores[store].window ||
         !time_is_valid(checkpoint->emitting_end))
         return "a checkpoint with a window that does not exist";
     return NULL;
@@ -213,20 +215,21 @@ static bool clock_is_valid(const struct partition_clock *clock)
     return time_is_valid(clock->time) && time_is_valid(clock->unconfirmed);
 }
 
-static const char *check_inputs(const struct task *task, const struct task_checkpoint *checkpoint)
+static const char *check_inputs(struct task *task, const struct task_checkpoint *checkpoint)
 {
-    if (checkpoint->input_count != task->input_count)
+    const struct task_request *request = task_request(task);
+    if (checkpoint->input_count != request->input_count)
         return "a checkpoint of other inputs";
-    for (size_t i = 0; i < task->input_count; i++) {
-        const struct task_input *input = &task->inputs[i];
+    for (size_t i = 0; i < request->input_count; i++) {
+        const struct task_checkpoint_input *input = &task_result(task)->progress.inputs[i];
         const struct task_checkpoint_input *saved = &checkpoint->inputs[i];
         if (!uuid_equal(saved->topic, input->topic) || saved->partition != input->partition)
             return "a checkpoint of other inputs";
-        int64_t end = input_reader_sent_end(&input->reader);
-        if (saved->position < input->reader.position ||
-            saved->position > (end > input->skip_to ? end : input->skip_to))
+        int64_t end = input_reader_sent_end(task_reader(task, false, i));
+        if (saved->position < input->position ||
+            saved->position > int64_max(end, request->inputs[i].skip_to))
             return "a position outside the records that it got";
-        if (saved->time.clock.time < input->time.clock.time ||
+        if (saved->time.clock.time < task_input_clock(task, i).time ||
             !clock_is_valid(&saved->time.clock) || !clock_is_valid(&saved->time.log_clock))
             return "a checkpoint whose time is invalid";
     }
@@ -234,61 +237,65 @@ static const char *check_inputs(const struct task *task, const struct task_check
 }
 
 /* Return whether the saved store has the declared version, or the one that is being converted. */
-static bool is_same_store(const struct task_store *store, const struct task_checkpoint_store *saved)
+static bool is_same_store(const struct store_spec *spec, const struct task_checkpoint_store *last,
+    const struct task_checkpoint_store *saved)
 {
-    const mr_store_decl *decl = store->spec->decl;
-    if (!bytes_equal_text(saved->name, decl->name) ||
-        !uuid_equal(saved->changelog, store->changelog))
+    if (!bytes_equal(saved->name, last->name) || !uuid_equal(saved->changelog, last->changelog))
         return false;
-    if (store->migration && migration_matches(store->migration, saved))
-        return true;
-    return saved->kind == decl->kind && saved->version == decl->version &&
-           saved->size_ms == (store->windows ? store->windows->spec.size_ms : 0) &&
-           saved->step_ms == (store->windows ? store->windows->spec.step_ms : 0);
+    if (saved->version == last->version)
+        return saved->kind == last->kind && saved->size_ms == last->size_ms &&
+               saved->step_ms == last->step_ms;
+    return saved->kind == spec->decl->kind && saved->version == spec->decl->version &&
+           saved->size_ms == (spec->window ? spec->window->size_ms : 0) &&
+           saved->step_ms == (spec->window ? spec->window->step_ms : 0);
 }
 
-static const char *check_stores(const struct task *task, const struct task_checkpoint *checkpoint)
+static const char *check_stores(struct task *task, const struct task_checkpoint *checkpoint)
 {
-    if (checkpoint->store_count != task->settings->store_count)
+    const struct task_checkpoint *progress = &task_result(task)->progress;
+    if (checkpoint->store_count != progress->store_count)
         return "a checkpoint of other stores";
     for (size_t i = 0; i < checkpoint->store_count; i++) {
-        const struct task_store *store = &task->stores[i];
         const struct task_checkpoint_store *saved = &checkpoint->stores[i];
-        if (!is_same_store(store, saved))
+        if (!is_same_store(&task_settings(task)->stores[i], &progress->stores[i], saved))
             return "a checkpoint of other stores";
-        if (saved->log_start < 0 || saved->log_start > store->log_next)
+        if (saved->log_start < 0 || saved->log_start > task_request(task)->log_next[i])
             return "a position outside its changelog";
     }
     return NULL;
 }
 
-static void store_checkpoint(struct task *task, struct task_checkpoint *checkpoint)
+/* Mark the chunks before `position` as finished. */
+static void pass_chunks(struct input_reader *reader, int64_t position)
 {
-    task->seq = checkpoint->seq;
-    task->counters = (struct task_counters){ checkpoint->records, checkpoint->emitted,
-        checkpoint->late, checkpoint->dropped, checkpoint->dead, checkpoint->ahead };
-    for (size_t i = 0; i < task->input_count; i++) {
-        struct task_input *input = &task->inputs[i];
-        const struct task_checkpoint_input *saved = &checkpoint->inputs[i];
-        input->time = saved->time;
-        input->reader.position = saved->position;
-        input_reader_commit(&input->reader);
+    reader->position = position;
+    input_reader_commit(reader);
+}
+
+static void store_checkpoint(struct task *task, const struct task_checkpoint *checkpoint)
+{
+    struct task_result *result = task_edit_result(task);
+    struct task_checkpoint *progress = &result->progress;
+    progress->seq = checkpoint->seq;
+    progress->counters = checkpoint->counters;
+    progress->emitting = checkpoint->emitting;
+    progress->emitting_store = checkpoint->emitting ? checkpoint->emitting_store : 0;
+    progress->emitting_end = checkpoint->emitting ? checkpoint->emitting_end : 0;
+    progress->emitting_rows_done = checkpoint->emitting ? checkpoint->emitting_rows_done : 0;
+    progress->finish_at = checkpoint->finish_at;
+    progress->finished = checkpoint->finished;
+    for (size_t i = 0; i < progress->input_count; i++) {
+        progress->inputs[i].position = checkpoint->inputs[i].position;
+        progress->inputs[i].time = checkpoint->inputs[i].time;
+        pass_chunks(task_reader(task, false, i), checkpoint->inputs[i].position);
     }
-    for (size_t i = 0; i < task->settings->store_count; i++) {
-        struct task_store *store = &task->stores[i];
-        const struct task_checkpoint_store *saved = &checkpoint->stores[i];
-        store->log_start = saved->log_start;
-        if (store->migration && !migration_matches(store->migration, saved)) {
-            migration_free(store->migration); /* all rows are converted */
-            store->migration = NULL;
-        }
+    for (size_t i = 0; i < progress->store_count; i++) {
+        struct bytes name = progress->stores[i].name; /* the new one points into the message */
+        progress->stores[i] = checkpoint->stores[i];
+        progress->stores[i].name = name;
     }
-    checkpoint->watermark = task->watermark;
-    if (!checkpoint->emitting)
-        checkpoint->emitting_store = 0, checkpoint->emitting_end = 0,
-        checkpoint->emitting_rows_done = 0;
-    task->checkpoint.len = 0;
-    task_checkpoint_write(checkpoint, &task->checkpoint);
+    result->checkpoint.len = 0;
+    task_checkpoint_write(progress, &result->checkpoint);
 }
 
 /* ---- the whole result ------------------------------------------------------------------------ */
@@ -319,11 +326,12 @@ static void read_outcome(struct cursor *from, struct outcome *ret)
 }
 
 static const char *check_outcome(
-    const struct task *task, enum task_job job, const struct outcome *outcome)
+    struct task *task, enum task_job job, const struct outcome *outcome)
 {
     if (outcome->status >= TASK_LOST || (outcome->status == TASK_SEALED && job != TASK_STEP))
         return "an unknown status";
-    if (!time_is_valid(outcome->watermark) || outcome->watermark < task->watermark)
+    if (!time_is_valid(outcome->watermark) ||
+        outcome->watermark < task_result(task)->progress.watermark)
         return "a watermark that goes back";
     if (outcome->failed_at.offset != -1 && !result_place_is_sent(task, &outcome->failed_at))
         return "a record that it did not get";
@@ -334,42 +342,40 @@ static const char *check_outcome(
  * record, so the two must not be far apart. */
 static int64_t limit_next_due(const struct task *task, int64_t due)
 {
-    int64_t newest = task->watermark;
-    for (size_t i = 0; i < task->input_count; i++) {
-        int64_t time = task->inputs[i].time.clock.time;
-        newest = time > newest ? time : newest;
-    }
+    const struct task_checkpoint *progress = &task_result(task)->progress;
+    int64_t newest = progress->watermark;
+    for (size_t i = 0; i < progress->input_count; i++)
+        newest = int64_max(newest, task_input_clock(task, i).time);
     if (due == INT64_MAX || newest == TASK_NO_TIME || due < newest + DUE_AFTER_MAX_MS)
         return due;
     return newest + DUE_AFTER_MAX_MS;
 }
 
-static void store_outcome(struct task *task, enum task_job job, struct outcome *outcome)
+static void store_outcome(struct task *task, enum task_job job, const struct outcome *outcome)
 {
-    task->status = outcome->status;
-    task->more = outcome->more;
-    task->failed_at = outcome->failed_at;
-    task->watermark = outcome->watermark;
-    task->next_wall_ms = outcome->next_wall_ms;
-    task->finished = outcome->finished;
+    struct task_result *result = task_edit_result(task);
+    result->status = outcome->status;
+    result->more = outcome->more;
+    result->failed_at = outcome->failed_at;
+    result->progress.watermark = outcome->watermark;
+    result->next_wall_ms = outcome->next_wall_ms;
+    result->finished = outcome->finished;
     size_t len = outcome->reason.len;
-    if (len >= sizeof(task->reason))
-        len = sizeof(task->reason) - 1;
+    if (len >= sizeof(result->reason))
+        len = sizeof(result->reason) - 1;
     if (len)
-        memcpy(task->reason, outcome->reason.data, len);
-    task->reason[len] = '\0';
+        memcpy(result->reason, outcome->reason.data, len);
+    result->reason[len] = '\0';
     if (outcome->status == TASK_SEALED)
         store_checkpoint(task, &outcome->checkpoint);
-    task->next_due = limit_next_due(task, outcome->next_due);
-    for (size_t i = 0; job == TASK_RESTORE && i < task->settings->store_count; i++) {
-        struct input_reader *reader = &task->stores[i].changelog_reader;
-        reader->position = input_reader_sent_end(reader);
-        input_reader_commit(reader);
+    result->next_due = limit_next_due(task, outcome->next_due);
+    for (size_t i = 0; job == TASK_RESTORE && i < result->progress.store_count; i++) {
+        struct input_reader *reader = task_reader(task, true, i);
+        pass_chunks(reader, input_reader_sent_end(reader));
     }
 }
 
-static const char *check_checkpoint(
-    const struct task *task, const struct task_checkpoint *checkpoint)
+static const char *check_checkpoint(struct task *task, const struct task_checkpoint *checkpoint)
 {
     const char *fault = check_progress(task, checkpoint);
     if (!fault)
@@ -377,8 +383,10 @@ static const char *check_checkpoint(
     return fault ? fault : check_stores(task, checkpoint);
 }
 
-const char *result_accept(struct task *task, enum task_job job, struct bytes bytes)
+const char *result_accept(
+    struct task *task, enum task_job job, struct bytes bytes, struct compressor *compressor)
 {
+    struct task_result *result = task_edit_result(task);
     struct cursor from = cursor_of(bytes);
     struct outcome outcome = { 0 };
     read_outcome(&from, &outcome);
@@ -386,12 +394,12 @@ const char *result_accept(struct task *task, enum task_job job, struct bytes byt
         from.bad ? "a message that is cut short" : check_outcome(task, job, &outcome);
     if (fault)
         return fault;
-    read_lines(&from, task);
-    read_metrics(&from, task);
-    fault = from.bad ? "invalid log lines or counters" : read_batches(&from, task);
+    read_lines(&from, result);
+    read_metrics(&from, result);
+    fault = from.bad ? "invalid log lines or counters" : read_batches(&from, task, compressor);
     struct bytes encoded = cursor_sized(&from);
     if (!fault && (cursor_end(&from) || (outcome.status == TASK_SEALED) != !!encoded.data ||
-                      (task->batch_count && !encoded.data)))
+                      (result->batch_count && !encoded.data)))
         fault = "a message that is damaged";
     if (!fault && encoded.data) {
         if (task_checkpoint_read(encoded, &outcome.checkpoint))

@@ -12,21 +12,22 @@
 #ifndef PROCESSORS_ISOLATION_RESULT_H
 #define PROCESSORS_ISOLATION_RESULT_H
 
-#include "processors/task/task.h"
+#include "processors/task/proxy.h"
 
 enum {
     RESULT_DATA_MAX = 4 * TASK_WRITE_BATCH_BYTES_MAX, /* most bytes of record batches */
 };
 
 /* Return how many bytes the fields of a result can have. */
-size_t result_head_max(const struct task *task);
-/* Append the fields of the result. Its data are the bytes of task.sealed. */
-void result_write(const struct task *task, struct out *out);
-/* Check the result of a job and store it in the broker's copy of the task, as task_run would do.
- * task.sealed must have the data. Returns NULL, or a text that says what is wrong; then the task's
- * status and progress are unchanged. */
-const char *result_accept(struct task *task, enum task_job job, struct bytes bytes) MUST_CHECK;
+size_t result_head_max(const struct task_result *result);
+/* Append the fields of the result. Its data are the bytes of result->sealed. */
+void result_write(const struct task_result *result, struct out *out);
+/* Check the result of a job and store it in the proxy of the task, as task_run would do. The
+ * proxy's `sealed` must have the data. Returns NULL, or a text that says what is wrong; then the
+ * task's status and progress are unchanged. */
+const char *result_accept(struct task *task, enum task_job job, struct bytes bytes,
+    struct compressor *compressor) MUST_CHECK;
 /* Return whether the record was sent to the worker process, and is not yet committed. */
-bool result_place_is_sent(const struct task *task, const struct task_place *place);
+bool result_place_is_sent(struct task *task, const struct task_place *place);
 
 #endif

@@ -141,9 +141,9 @@ static void worker_open(struct worker *worker)
         worker->has_settings ? message_open_read(&from, &worker->settings, &opened.task) : -EBADMSG,
         "OPEN");
     task_use_stage(opened.task, worker->stage);
-    if (opened.task->index == TASK_GLOBAL)
+    if (task_index(opened.task) == TASK_GLOBAL)
         worker->global = opened.task;
-    opened.task->global = worker->global;
+    task_use_global(opened.task, worker->global);
     arena_init(&opened.skips, TEXTS_MAX);
     mem_grow(worker->tasks, &worker->task_capacity, worker->task_count + 1);
     worker->tasks[worker->task_count++] = opened;
@@ -173,9 +173,9 @@ static void worker_run(struct worker *worker)
     struct worker_task *found = worker_find_task(worker, &from);
     struct task *task = found->task;
     enum task_job job;
-    task->query = &worker->query;
+    task_request(task)->query = &worker->query;
     arena_reset(&found->skips);
-    require(message_run_read(&from, &found->skips, task, &job), "RUN");
+    require(message_run_read(&from, &found->skips, task_request(task), &job), "RUN");
     task_run(task, job);
     worker->answer.len = 0;
     if (job == TASK_QUERY) {
@@ -184,12 +184,13 @@ static void worker_run(struct worker *worker)
             worker, MESSAGE_RESULT, bytes_of(worker->query.rows.data, worker->query.rows.len));
         return;
     }
-    result_write(task, &worker->answer);
-    worker_answer(worker, MESSAGE_RESULT, bytes_of(task->sealed.data, task->sealed.len));
+    const struct task_result *result = task_result(task);
+    result_write(result, &worker->answer);
+    worker_answer(worker, MESSAGE_RESULT, bytes_of(result->sealed.data, result->sealed.len));
     task_release_chunks(task);
     if (job == TASK_END) {
         for (size_t i = 0; task == worker->global && i < worker->task_count; i++)
-            worker->tasks[i].task->global = NULL;
+            task_use_global(worker->tasks[i].task, NULL);
         worker->global = task == worker->global ? NULL : worker->global;
         task_destroy(task);
         arena_done(&found->skips);

@@ -27,7 +27,6 @@
 #include "processors/isolation/shared.h"
 #include "processors/isolation/spawn.h"
 #include "processors/plugin/module.h"
-#include "processors/task/step.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/scope.h"
 #include "protocol/text/c_locale.h"
@@ -40,7 +39,7 @@ enum {
     DECLARATIONS_MAX = 4 << 20, /* most memory for the declarations */
 };
 
-/* task.remote after TASK_END */
+/* task_remote after TASK_END */
 #define CLOSED UINT64_MAX
 
 struct worker_process {
@@ -55,7 +54,8 @@ struct worker_process {
     int socket;            /* -1: there is no process */
     uint64_t first_number; /* number of the first task of this process */
     uint64_t next_number;
-    struct out head; /* the message being sent or received */
+    struct out head;              /* the message being sent or received */
+    struct compressor compressor; /* to check the record batches of results */
 
     pthread_mutex_t lock;
     pid_t pid;           /* protected by `lock`; 0: there is no process */
@@ -97,7 +97,7 @@ static void end_process(struct worker_process *process, const char *fault, char 
 }
 
 /* Return the record that the plugin was processing when the process died. */
-static struct task_place record_in_hand(const struct task_stage *stage, const struct task *task)
+static struct task_place record_in_hand(const struct task_stage *stage, struct task *task)
 {
     struct task_place none = { .offset = -1 };
     uint64_t index = (uint64_t)stage->first + stage->batch.next;
@@ -111,10 +111,11 @@ static struct task_place record_in_hand(const struct task_stage *stage, const st
 /* Handle the death of the process during a job. */
 static void lose_task(struct worker_process *process, struct task *task, const char *fault)
 {
-    task_clear_result(task);
-    end_process(process, fault, task->reason, sizeof(task->reason));
-    task->status = TASK_LOST;
-    task->failed_at = record_in_hand(process->shared.stage, task);
+    struct task_result *result = task_edit_result(task);
+    task_result_clear(result);
+    end_process(process, fault, result->reason, sizeof(result->reason));
+    result->status = TASK_LOST;
+    result->failed_at = record_in_hand(process->shared.stage, task);
 }
 
 /* ---- the start of a process ------------------------------------------------------------------ */
@@ -251,6 +252,7 @@ static int allocate(const struct worker_process_config *config, struct worker_pr
     process->socket = -1;
     process->next_number = 1;
     arena_init(&process->declarations, DECLARATIONS_MAX);
+    compressor_init(&process->compressor);
     (void)pthread_mutex_init(&process->lock, NULL);
     return shared_init(&process->shared);
 }
@@ -305,6 +307,7 @@ void worker_process_destroy(struct worker_process *process)
     shared_done(&process->shared);
     (void)pthread_mutex_destroy(&process->lock);
     arena_done(&process->declarations);
+    compressor_done(&process->compressor);
     out_done(&process->loaded);
     out_done(&process->choice);
     out_done(&process->head);
@@ -366,9 +369,11 @@ static void check_idle_process(struct worker_process *process)
  * in the task if there still is none. */
 static int open_task(struct worker_process *process, struct task *task)
 {
+    struct task_result *result = task_edit_result(task);
     if (process->socket >= 0)
         check_idle_process(process);
-    int r = process->socket >= 0 ? 0 : start_process(process, task->reason, sizeof(task->reason));
+    int r =
+        process->socket >= 0 ? 0 : start_process(process, result->reason, sizeof(result->reason));
     if (r)
         return r;
     /* If sending fails, the process has died. Then waiting for the result fails, too. */
@@ -376,7 +381,7 @@ static int open_task(struct worker_process *process, struct task *task)
         (void)!channel_send(process->socket, MESSAGE_CHOOSE,
             bytes_of(process->choice.data, process->choice.len), bytes_of(NULL, 0));
     process->choice_sent = true;
-    task->remote = process->next_number++;
+    task_set_remote(task, process->next_number++);
     process->head.len = 0;
     message_open_write(task, &process->head);
     (void)!send_head(process, MESSAGE_OPEN);
@@ -385,8 +390,7 @@ static int open_task(struct worker_process *process, struct task *task)
 
 static int send_chunks(struct worker_process *process, struct task *task, bool store, size_t index)
 {
-    struct input_reader *reader =
-        store ? &task->stores[index].changelog_reader : &task->inputs[index].reader;
+    struct input_reader *reader = task_reader(task, store, index);
     struct input_chunk chunk;
     int r = 0;
     while (r == 0 && input_reader_send(reader, &chunk)) {
@@ -401,13 +405,14 @@ static int send_chunks(struct worker_process *process, struct task *task, bool s
 
 static int send_job(struct worker_process *process, struct task *task, enum task_job job)
 {
+    const struct task_request *request = task_request(task);
     int r = 0;
-    for (size_t i = 0; r == 0 && i < task->input_count; i++)
+    for (size_t i = 0; r == 0 && i < request->input_count; i++)
         r = send_chunks(process, task, false, i);
-    for (size_t i = 0; r == 0 && i < task->settings->store_count; i++)
+    for (size_t i = 0; r == 0 && i < request->store_count; i++)
         r = send_chunks(process, task, true, i);
     process->head.len = 0;
-    message_run_write(task, job, &process->head);
+    message_run_write(task_remote(task), job, request, &process->head);
     return r ? r : send_head(process, MESSAGE_RUN);
 }
 
@@ -432,40 +437,41 @@ static void wait_for_answer(struct worker_process *process)
 static int receive_result(
     struct worker_process *process, struct task *task, enum task_job job, const char **ret_fault)
 {
+    struct task_result *result = task_edit_result(task);
     struct channel_header header;
     *ret_fault = "a message that is too long";
     wait_for_answer(process);
-    int r = channel_receive(process->socket, &header, &process->head, result_head_max(task));
+    int r = channel_receive(process->socket, &header, &process->head, result_head_max(result));
     if (r == 0 && header.data_len > RESULT_DATA_MAX)
         r = -EBADMSG;
     if (r == 0)
-        r = out_reserve(&task->sealed, header.data_len);
+        r = out_reserve(&result->sealed, header.data_len);
     if (r == 0)
         r = channel_receive_data(
-            process->socket, out_add(&task->sealed, header.data_len), header.data_len);
+            process->socket, out_add(&result->sealed, header.data_len), header.data_len);
     if (r)
         return r;
     if (header.type != MESSAGE_RESULT)
         *ret_fault = "an unexpected message";
     else if (job == TASK_QUERY)
-        *ret_fault = query_result_accept(task, head_bytes(process), &task->sealed);
+        *ret_fault =
+            query_result_accept(task_request(task)->query, head_bytes(process), &result->sealed);
     else
-        *ret_fault = result_accept(task, job, head_bytes(process));
+        *ret_fault = result_accept(task, job, head_bytes(process), &process->compressor);
     return *ret_fault ? -EBADMSG : 0;
 }
 
 void worker_process_run(struct worker_process *process, struct task *task, enum task_job job)
 {
-    task_clear_result(task);
-    if ((!task->remote || task->remote == CLOSED) && job == TASK_END)
+    struct task_result *result = task_edit_result(task);
+    uint64_t number = task_remote(task);
+    task_result_clear(result);
+    if ((!number || number == CLOSED) && job == TASK_END)
         return;
-    if (task->remote &&
-        (task->remote == CLOSED || process->socket < 0 || task->remote < process->first_number)) {
-        task->status = TASK_LOST;
-        return;
-    }
-    if (!task->remote && open_task(process, task)) {
-        task->status = TASK_LOST;
+    bool lost = number ? number == CLOSED || process->socket < 0 || number < process->first_number
+                       : open_task(process, task) != 0;
+    if (lost) {
+        result->status = TASK_LOST;
         return;
     }
     const char *fault = NULL;
@@ -475,7 +481,7 @@ void worker_process_run(struct worker_process *process, struct task *task, enum 
     if (r)
         lose_task(process, task, r == -EBADMSG ? fault : NULL);
     if (job == TASK_END)
-        task->remote = CLOSED;
+        task_set_remote(task, CLOSED);
 }
 
 /* ---- on any thread --------------------------------------------------------------------------- */

@@ -2,9 +2,9 @@
  * worker_process.h - runs the code of one plugin in a process of its own, so that a plugin that
  * crashes, loops, exits or uses up memory does not harm the broker.
  *
- * The state of the tasks is in the worker process. The broker has a copy of each task, made by
- * task_create as usual. worker_process_run sends its new chunks and its job, waits for the result,
- * and stores the result in the copy. So the caller sees no difference to task_run, except for the
+ * The state of the tasks is in the worker process. The broker has a proxy of each task
+ * (task/proxy.h). worker_process_run sends its new chunks and its request, waits for the result,
+ * and stores the result in the proxy. So the caller sees no difference to task_run, except for the
  * status TASK_LOST.
  *
  *     loop's thread          processor's thread                    worker process

@@ -1,29 +1,24 @@
 /* See activity.h. */
 #include "processors/loop/activity.h"
 
-#include "protocol/base/mem.h"
 #include "protocol/base/numbers.h"
 #include "storage/platform/clock.h"
 
 enum { WALL_CHECK_MS = 60 * 1000 };
 
-void activity_init(struct activity *activity, struct task *task)
+static int64_t idle_ns(const struct task_loop *loop)
 {
-    *activity = (struct activity){ .task = task, .quiet_since_ns = -1 };
-    activity->inputs = mem_zalloc(task->input_count, sizeof(*activity->inputs));
-    for (size_t i = 0; i < task->input_count; i++)
-        activity->inputs[i].behind_since_ns = -1;
+    return task_settings(loop->task)->idle_ms * CLOCK_NS_PER_MS;
 }
 
-void activity_done(struct activity *activity)
+/* Return the greatest time of all inputs, or TASK_NO_TIME. */
+static int64_t newest_time(const struct task_loop *loop)
 {
-    mem_free(activity->inputs);
-    activity->inputs = NULL;
-}
-
-static int64_t idle_ns(const struct activity *activity)
-{
-    return activity->task->settings->idle_ms * CLOCK_NS_PER_MS;
+    int64_t newest = TASK_NO_TIME;
+    int64_t limit = loop->request->now_ms + task_settings(loop->task)->time_jump_max_ms;
+    for (size_t i = 0; i < loop->request->input_count; i++)
+        newest = int64_max(newest, partition_clock_newest(task_input_clock(loop->task, i), limit));
+    return newest;
 }
 
 /* Return when to look again whether the wall clock has advanced by wait_ms. It may be set forward
@@ -35,90 +30,89 @@ static int64_t wall_wait_until(int64_t now_ns, int64_t wait_ms)
 
 /* ---- silence --------------------------------------------------------------------------------- */
 
-static bool is_caught_up(const struct input_activity *input)
+static bool is_caught_up(const struct task_loop_input *input)
 {
     return input->consumed && (!input->writers || writers_are_idle(input->writers));
 }
 
-int64_t activity_silence_ns(const struct activity *activity)
+int64_t activity_silence_ns(const struct task_loop *loop)
 {
     bool waited = true; /* writers of internal topics have waited before they are idle */
-    if (activity->quiet_since_ns < 0)
+    if (loop->quiet_since_ns < 0)
         return INT64_MAX;
-    for (size_t i = 0; i < activity->task->input_count; i++)
-        waited &= activity->inputs[i].writers != NULL;
-    return activity->quiet_since_ns + (waited ? 0 : idle_ns(activity));
+    for (size_t i = 0; i < loop->request->input_count; i++)
+        waited &= loop->inputs[i].writers != NULL;
+    return loop->quiet_since_ns + (waited ? 0 : idle_ns(loop));
 }
 
 /* Update quiet_since_ns. Returns whether there is a silence: no input has had a new record for
  * idle.ms. At the end of a silence, each input may hold the watermark back again. */
-static bool update_silence(struct activity *activity, int64_t now)
+static bool update_silence(struct task_loop *loop, int64_t now)
 {
-    size_t count = activity->task->input_count;
-    bool quiet = true, silence = now >= activity_silence_ns(activity);
+    size_t count = loop->request->input_count;
+    bool quiet = true, silence = now >= activity_silence_ns(loop);
     for (size_t i = 0; i < count; i++)
-        quiet &= is_caught_up(&activity->inputs[i]);
+        quiet &= is_caught_up(&loop->inputs[i]);
     for (size_t i = 0; silence && !quiet && i < count; i++)
-        activity->inputs[i].behind_since_ns = -1;
+        loop->inputs[i].behind_since_ns = -1;
     if (!quiet)
-        activity->quiet_since_ns = -1;
-    else if (activity->quiet_since_ns < 0)
-        activity->quiet_since_ns = now;
+        loop->quiet_since_ns = -1;
+    else if (loop->quiet_since_ns < 0)
+        loop->quiet_since_ns = now;
     return silence && quiet;
 }
 
 /* Return the watermark that the setting idle.advance defines during a silence. *ret_due_ns is when
  * this watermark closes the next window, or INT64_MAX if it already does or never will. */
 static int64_t idle_watermark(
-    const struct activity *activity, int64_t now, int64_t wall_ms, int64_t *ret_due_ns)
+    const struct task_loop *loop, int64_t now, int64_t wall_ms, int64_t *ret_due_ns)
 {
-    const struct task *task = activity->task;
-    enum idle_advance advance = task->settings->idle_advance;
-    int64_t to = task_newest_time(task);
+    enum idle_advance advance = task_settings(loop->task)->idle_advance;
+    int64_t to = newest_time(loop);
     *ret_due_ns = INT64_MAX;
     if (advance == IDLE_NONE || (advance == IDLE_ELAPSED && to == TASK_NO_TIME))
         return TASK_NO_TIME;
     if (advance == IDLE_ELAPSED)
-        to += (now - activity->quiet_since_ns) / CLOCK_NS_PER_MS;
+        to += (now - loop->quiet_since_ns) / CLOCK_NS_PER_MS;
     else
         to = wall_ms;
-    if (task->next_due > to)
-        *ret_due_ns = advance == IDLE_ELAPSED ? clock_after_ms(now, task->next_due - to)
-                                              : wall_wait_until(now, task->next_due - to);
+    if (loop->result->next_due > to)
+        *ret_due_ns = advance == IDLE_ELAPSED ? clock_after_ms(now, loop->result->next_due - to)
+                                              : wall_wait_until(now, loop->result->next_due - to);
     return to;
 }
 
 /* ---- active inputs --------------------------------------------------------------------------- */
 
-/* Set the times of the internal inputs, and whether they are active. */
-static void update_writers(struct activity *activity, struct writers_moment moment, bool bounded,
-    struct activity_change *change)
+/* Set the times of the internal inputs, and whether they are active. Returns when this changes
+ * next. */
+static int64_t update_writers(struct task_loop *loop, struct writers_moment moment, bool bounded)
 {
-    struct task *task = activity->task;
-    for (size_t i = 0; i < task->input_count; i++) {
-        const struct input_activity *input = &activity->inputs[i];
-        struct partition_clock *clock = &task->inputs[i].time.clock;
-        int64_t time;
+    int64_t next_ns = INT64_MAX, due = loop->result->next_due;
+    for (size_t i = 0; i < loop->request->input_count; i++) {
+        const struct task_loop_input *input = &loop->inputs[i];
+        struct task_request_input *given = &loop->request->inputs[i];
+        int64_t before = given->time;
         if (!input->writers)
             continue;
         moment.caught_up = bounded || input->consumed;
-        int64_t until = writers_update(input->writers, &moment, &time, &task->inputs[i].active);
-        change->next_ns = int64_min(change->next_ns, until);
-        if (time != clock->time && task->next_due != INT64_MAX && time >= task->next_due)
-            change->step_needed = true;
-        clock->time = time;
+        next_ns = int64_min(
+            next_ns, writers_update(input->writers, &moment, &given->time, &given->active));
+        if (given->time != before && due != INT64_MAX && given->time >= due)
+            loop->step_needed = true;
     }
+    return next_ns;
 }
 
 /* Return until when the input is active although all its records are processed. INT64_MAX: it does
  * not hold the watermark back, because no other input has passed its time. */
-static int64_t active_until(struct input_activity *input, const struct partition_clock *clock,
+static int64_t active_until(struct task_loop_input *input, struct partition_clock clock,
     const struct writers_moment *moment)
 {
-    bool behind = clock->time < moment->newest;
+    bool behind = clock.time < moment->newest;
     /* A single record after a long pause leaves the time as it was. So if the others had stopped to
      * wait for this input, they don't start again. */
-    bool restart = input->advanced && clock->unconfirmed == TASK_NO_TIME;
+    bool restart = input->advanced && clock.unconfirmed == TASK_NO_TIME;
     input->advanced = false;
     if (!behind || restart)
         input->behind_since_ns = -1;
@@ -129,82 +123,78 @@ static int64_t active_until(struct input_activity *input, const struct partition
     return input->behind_since_ns + moment->idle_ns;
 }
 
-static struct activity_change update_active(struct activity *activity, int64_t now, bool silence)
+static int64_t update_active(struct task_loop *loop, int64_t now, bool silence)
 {
-    struct task *task = activity->task;
-    struct activity_change change = { false, INT64_MAX };
     struct writers_moment moment = {
-        .now_ns = now, .idle_ns = idle_ns(activity), .newest = TASK_NO_TIME, .silence = silence
+        .now_ns = now, .idle_ns = idle_ns(loop), .newest = TASK_NO_TIME, .silence = silence
     };
-    for (size_t i = 0; i < task->input_count; i++) {
-        const struct writers *writers = activity->inputs[i].writers;
-        int64_t time = writers ? writers_newest_time(writers) : task->inputs[i].time.clock.time;
+    for (size_t i = 0; i < loop->request->input_count; i++) {
+        const struct writers *writers = loop->inputs[i].writers;
+        int64_t time =
+            writers ? writers_newest_time(writers) : task_input_clock(loop->task, i).time;
         moment.newest = time > moment.newest ? time : moment.newest;
     }
-    update_writers(activity, moment, false, &change);
-    for (size_t i = 0; i < task->input_count; i++) {
-        struct input_activity *input = &activity->inputs[i];
+    int64_t next_ns = update_writers(loop, moment, false);
+    for (size_t i = 0; i < loop->request->input_count; i++) {
+        struct task_loop_input *input = &loop->inputs[i];
         bool active = true;
         if (input->writers)
             continue;
         if (input->consumed) {
-            int64_t until = active_until(input, &task->inputs[i].time.clock, &moment);
+            int64_t until = active_until(input, task_input_clock(loop->task, i), &moment);
             active = !silence && until > now;
             if (active)
-                change.next_ns = int64_min(change.next_ns, until);
+                next_ns = int64_min(next_ns, until);
         } else {
             input->advanced = true;
         }
-        if (active != task->inputs[i].active && task->next_due != INT64_MAX)
-            change.step_needed = true;
-        task->inputs[i].active = active;
+        if (active != loop->request->inputs[i].active && loop->result->next_due != INT64_MAX)
+            loop->step_needed = true;
+        loop->request->inputs[i].active = active;
     }
-    return change;
+    return next_ns;
 }
 
-struct activity_change activity_update(struct activity *activity, int64_t now_ns, int64_t wall_ms)
+int64_t activity_update(struct task_loop *loop, int64_t now_ns, int64_t wall_ms)
 {
-    struct task *task = activity->task;
-    bool silence = update_silence(activity, now_ns);
-    struct activity_change change = update_active(activity, now_ns, silence);
-    task->advance_to = TASK_NO_TIME;
-    if (task->next_due == INT64_MAX) {
-        change.next_ns = INT64_MAX;
+    bool silence = update_silence(loop, now_ns);
+    int64_t next_ns = update_active(loop, now_ns, silence);
+    loop->request->advance_to = TASK_NO_TIME;
+    if (loop->result->next_due == INT64_MAX) {
+        next_ns = INT64_MAX;
     } else if (silence) {
-        task->advance_to = idle_watermark(activity, now_ns, wall_ms, &change.next_ns);
-        if (task->advance_to >= task->next_due && task->watermark < task->next_due)
-            change.step_needed = true;
+        loop->request->advance_to = idle_watermark(loop, now_ns, wall_ms, &next_ns);
+        if (loop->request->advance_to >= loop->result->next_due &&
+            loop->result->progress.watermark < loop->result->next_due)
+            loop->step_needed = true;
     } else {
-        change.next_ns = int64_min(change.next_ns, activity_silence_ns(activity));
+        next_ns = int64_min(next_ns, activity_silence_ns(loop));
     }
-    return change;
+    return next_ns;
 }
 
 /* An input without any record is not active. All others stay active until the run ends, however
  * long that takes. So the order in which windows close depends only on the records. */
-bool activity_update_bounded(struct activity *activity)
+void activity_update_bounded(struct task_loop *loop)
 {
-    struct task *task = activity->task;
-    struct activity_change change = { false, INT64_MAX };
-    update_writers(activity, (struct writers_moment){ .newest = INT64_MAX }, true, &change);
-    for (size_t i = 0; i < task->input_count; i++) {
-        if (!activity->inputs[i].writers)
-            task->inputs[i].active =
-                task->inputs[i].time.order.ts != TASK_NO_TIME || !activity->inputs[i].consumed;
+    (void)update_writers(loop, (struct writers_moment){ .newest = INT64_MAX }, true);
+    for (size_t i = 0; i < loop->request->input_count; i++) {
+        if (!loop->inputs[i].writers)
+            loop->request->inputs[i].active =
+                loop->result->progress.inputs[i].time.order.ts != TASK_NO_TIME ||
+                !loop->inputs[i].consumed;
     }
-    task->advance_to = TASK_NO_TIME;
-    return change.step_needed;
+    loop->request->advance_to = TASK_NO_TIME;
 }
 
-struct activity_change activity_wall_timer(const struct task *task, int64_t now_ns, int64_t wall_ms)
+int64_t activity_wall_timer(struct task_loop *loop, int64_t now_ns, int64_t wall_ms)
 {
-    int64_t due = task->next_wall_ms;
-    bool waits = due != INT64_MAX && due > wall_ms;
-    return (struct activity_change){ due <= wall_ms,
-        waits ? wall_wait_until(now_ns, due - wall_ms) : INT64_MAX };
+    int64_t due = loop->result->next_wall_ms;
+    loop->step_needed |= due <= wall_ms;
+    return due != INT64_MAX && due > wall_ms ? wall_wait_until(now_ns, due - wall_ms) : INT64_MAX;
 }
 
-/* ---- statements ------------------------------------------------------------------------------ */
+/* ---- watermark messages ---------------------------------------------------------------------- */
 
 bool activity_has_readers(const struct task_settings *settings)
 {
@@ -229,32 +219,31 @@ static int64_t results_delay(const struct task_settings *settings)
 }
 
 /* Return the time that the task has reached in a silence, in steps of idle.ms. */
-static int64_t silent_time(const struct activity *activity, int64_t now)
+static int64_t silent_time(const struct task_loop *loop, int64_t now)
 {
-    const struct task_settings *settings = activity->task->settings;
-    int64_t newest = task_newest_time(activity->task), due = activity->task->next_due;
+    const struct task_settings *settings = task_settings(loop->task);
+    int64_t newest = newest_time(loop), due = loop->result->next_due;
     if (newest != TASK_NO_TIME && settings->idle_advance == IDLE_ELAPSED)
-        newest += (now - activity->quiet_since_ns) / idle_ns(activity) * settings->idle_ms;
+        newest += (now - loop->quiet_since_ns) / idle_ns(loop) * settings->idle_ms;
     return newest < due ? newest : due - 1;
 }
 
 struct writer_statement activity_statement(
-    const struct activity *activity, bool bounded, int64_t stated, int64_t now_ns)
+    const struct task_loop *loop, bool bounded, int64_t stated, int64_t now_ns)
 {
-    const struct task *task = activity->task;
-    struct writer_statement statement = { .task = task->index, .time = stated };
-    if (task->next_due <= task->watermark)
+    struct writer_statement statement = { .task = task_index(loop->task), .time = stated };
+    if (loop->result->next_due <= loop->result->progress.watermark)
         return statement; /* results for times that have passed are still to come */
-    int64_t time = task->watermark;
+    int64_t time = loop->result->progress.watermark;
     if (bounded) {
-        statement.idle = task->finished;
-    } else if (now_ns >= activity_silence_ns(activity)) {
-        statement.idle = task->next_due == INT64_MAX;
-        int64_t silent = silent_time(activity, now_ns);
+        statement.idle = loop->result->finished;
+    } else if (now_ns >= activity_silence_ns(loop)) {
+        statement.idle = loop->result->next_due == INT64_MAX;
+        int64_t silent = silent_time(loop, now_ns);
         time = silent > time ? silent : time;
     }
     if (time != TASK_NO_TIME)
-        time -= results_delay(task->settings);
+        time -= results_delay(task_settings(loop->task));
     if (time >= 0 && time > statement.time)
         statement.time = time;
     return statement;

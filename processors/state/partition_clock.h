@@ -56,4 +56,12 @@ static inline bool partition_clock_add(struct partition_clock *clock, int64_t ts
     return !near && ts == low;
 }
 
+/* Return the greatest time of a clock. An unconfirmed timestamp counts unless it is after
+ * `limit`. */
+static inline int64_t partition_clock_newest(struct partition_clock clock, int64_t limit)
+{
+    bool counts = clock.unconfirmed > clock.time && clock.unconfirmed <= limit;
+    return counts ? clock.unconfirmed : clock.time;
+}
+
 #endif

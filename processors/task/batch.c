@@ -104,10 +104,10 @@ static enum step_result skip_current_record(struct task *task, bool dead, const 
 static void note_failed_record(struct task *task, uint32_t index)
 {
     const mr_rec *rec = &task->recs[index];
-    task->failed_at = (struct task_place){ rec->offset, rec->partition, rec->input };
+    task->result.failed_at = (struct task_place){ rec->offset, rec->partition, rec->input };
     bool data = task->sticky && task->fault != FAULT_PROGRAM;
-    size_t len = strlen(task->reason);
-    (void)snprintf(task->reason + len, sizeof(task->reason) - len,
+    size_t len = strlen(task->result.reason);
+    (void)snprintf(task->result.reason + len, sizeof(task->result.reason) - len,
         " (record %s-%d at offset %lld)%s", task->settings->inputs[rec->input], rec->partition,
         (long long)rec->offset,
         data && task->settings->on_error == ON_ERROR_FAIL
@@ -224,11 +224,11 @@ static enum step_result refuse_headers(struct task *task)
 static const struct task_skip *find_skip(const struct task *task, uint32_t index)
 {
     const mr_rec *rec = &task->recs[index];
-    for (size_t i = 0; i < task->skip_count; i++) {
-        const struct task_place *place = &task->skips[i].place;
+    for (size_t i = 0; i < task->request.skip_count; i++) {
+        const struct task_place *place = &task->request.skips[i].place;
         if (place->offset == rec->offset && place->partition == rec->partition &&
             place->input == rec->input)
-            return &task->skips[i];
+            return &task->request.skips[i];
     }
     return NULL;
 }
@@ -246,7 +246,7 @@ enum step_result task_call_batch(struct task *task)
     uint32_t count = task_count_before_due(task);
     if (count == 0)
         return STEP_OK;
-    if (!task->skip_count && !task->headers_missing)
+    if (!task->request.skip_count && !task->headers_missing)
         return call_with_records(task, count);
     for (uint32_t before = 0; before < count; before++) {
         const struct task_skip *skip = find_skip(task, task->rec_first + before);

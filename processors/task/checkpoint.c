@@ -31,8 +31,9 @@ void task_checkpoint_write(const struct task_checkpoint *checkpoint, struct out 
     out_u8(out, TASK_CHECKPOINT_VERSION);
     out_u64(out, checkpoint->seq);
     out_u64(out, checkpoint->watermark);
-    const uint64_t counters[] = { checkpoint->records, checkpoint->emitted, checkpoint->late,
-        checkpoint->dropped, checkpoint->dead, checkpoint->ahead };
+    const struct task_counters *given = &checkpoint->counters;
+    const uint64_t counters[] = { given->records, given->emitted, given->late, given->dropped,
+        given->dead, given->ahead };
     for (size_t i = 0; i < ARRAY_COUNT(counters); i++)
         out_u64(out, counters[i]);
     out_u8(out, checkpoint->emitting);
@@ -146,8 +147,9 @@ int task_checkpoint_read(struct bytes from, struct task_checkpoint *ret)
     struct task_checkpoint checkpoint = { 0 };
     checkpoint.seq = cursor_u64(&cursor);
     checkpoint.watermark = cursor_i64(&cursor);
-    uint64_t *const counters[] = { &checkpoint.records, &checkpoint.emitted, &checkpoint.late,
-        &checkpoint.dropped, &checkpoint.dead, &checkpoint.ahead };
+    struct task_counters *to = &checkpoint.counters;
+    uint64_t *const counters[] = { &to->records, &to->emitted, &to->late, &to->dropped, &to->dead,
+        &to->ahead };
     for (size_t i = 0; i < ARRAY_COUNT(counters) - (version == 1); i++)
         *counters[i] = cursor_u64(&cursor);
     checkpoint.emitting = cursor_u8(&cursor);
@@ -170,4 +172,14 @@ void task_checkpoint_done(struct task_checkpoint *checkpoint)
     mem_free(checkpoint->inputs);
     mem_free(checkpoint->stores);
     *checkpoint = (struct task_checkpoint){ 0 };
+}
+
+const struct task_checkpoint_store *task_checkpoint_find_store(
+    const struct task_checkpoint *checkpoint, const char *name)
+{
+    for (size_t i = 0; i < checkpoint->store_count; i++) {
+        if (bytes_equal_text(checkpoint->stores[i].name, name))
+            return &checkpoint->stores[i];
+    }
+    return NULL;
 }

@@ -1,5 +1,5 @@
 /*
- * task_checkpoint.h - the progress of a task. Every write batch of the task stores a new checkpoint
+ * checkpoint.h - the progress of a task. Every write batch of the task stores a new checkpoint
  * (STORE_TASK). After a restart, the task continues from its last checkpoint.
  *
  * A checkpoint has the positions in the inputs, the event time, and the offset from which each
@@ -63,16 +63,21 @@ struct task_checkpoint_store {
     int64_t closed_end;       /* windows that end here or earlier are closed; INT64_MIN: none */
     uint16_t window_kind;     /* MR_WIN_*; 0: no windows, or unknown (before version 3) */
     bool unreported;          /* it has changes that were not reported as early results */
-    /* its rows are being converted to a newer version: later changelog records do not count. -1: no
-     */
+    /* While its rows are converted to a newer version, the old rows end at this offset of the
+     * changelog. Otherwise -1. */
     int64_t old_end;
+};
+
+/* Numbers of records since the processor was first loaded. */
+struct task_counters {
+    uint64_t records, emitted, late, dropped, dead;
+    uint64_t ahead; /* records whose timestamp never counted: see partition_clock.h */
 };
 
 struct task_checkpoint {
     uint64_t seq; /* number of the write batch, counted from 1 */
     int64_t watermark;
-    /* since the processor was first loaded: see struct task_counters in task.h */
-    uint64_t records, emitted, late, dropped, dead, ahead;
+    struct task_counters counters;
     bool emitting;           /* the plugin has processed only a part of a closed window's rows */
     uint16_t emitting_store; /* the window's store, as an index in `stores` */
     int64_t emitting_end;
@@ -91,6 +96,9 @@ static inline struct task_checkpoint task_checkpoint_new(void)
     return (struct task_checkpoint){ .watermark = TASK_NO_TIME, .finish_at = TASK_NO_TIME };
 }
 
+/* Return the store of this name, or NULL. */
+const struct task_checkpoint_store *task_checkpoint_find_store(
+    const struct task_checkpoint *checkpoint, const char *name);
 /* Encode the checkpoint and append it to `out`. */
 void task_checkpoint_write(const struct task_checkpoint *checkpoint, struct out *out);
 /* Decode a checkpoint. The store names in *ret point into `from`. Call task_checkpoint_done after

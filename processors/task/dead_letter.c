@@ -59,16 +59,16 @@ static struct record_view build_letter(
 static int write_letter(struct task *task, const struct letter *letter)
 {
     uint32_t target = task_target_dead_letters(task);
-    size_t most = task->targets[target].size_max;
-    if (most > task->write_batch_bytes_max)
-        most = task->write_batch_bytes_max;
+    size_t most = task->request.targets[target].size_max;
+    if (most > task->request.write_batch_bytes_max)
+        most = task->request.write_batch_bytes_max;
     for (size_t i = 0; i < ARRAY_COUNT(forms); i++) {
         struct record_view record = build_letter(task, letter, &forms[i]);
         size_t size = record.key.len + record.value.len + record.headers.len;
         if (size > most)
             continue;
         if (task->undo_log.count &&
-            task_write_batch_bytes(task) + size > task->write_batch_bytes_max)
+            task_write_batch_bytes(task) + size > task->request.write_batch_bytes_max)
             return -EAGAIN;
         if (outputs_append(&task->outputs, target, letter->partition, &record, CODEC_NONE, most) ==
             0)
@@ -93,7 +93,8 @@ int task_write_dead_letter(struct task *task, uint32_t index, const char *reason
         .key = { (const uint8_t *)rec->key.p, rec->key.n },
         .value = { (const uint8_t *)rec->value.p, rec->value.n },
         .timestamp = rec->ts,
-        .partition = rec->partition % task->targets[task_target_dead_letters(task)].partitions,
+        .partition =
+            rec->partition % task->request.targets[task_target_dead_letters(task)].partitions,
         .headers = meta->headers,
         .header_count = meta->header_count,
         .facts = { { "millrace.topic", task->settings->inputs[rec->input] },
@@ -110,7 +111,7 @@ int task_write_dead_item(struct task *task, const struct dead_item *item, const 
         .key = item->key,
         .value = item->value,
         .timestamp = task->call_time,
-        .partition = task->index % task->targets[task_target_dead_letters(task)].partitions,
+        .partition = task->index % task->request.targets[task_target_dead_letters(task)].partitions,
         .facts = { { item->header, item->name }, { "millrace.reason", reason_or_none(reason) } },
         .fact_count = 2,
     };

@@ -95,15 +95,15 @@ static enum step_result handle_first(struct task *task, bool *ret_found)
     }
     task->emission = (struct task_emission){ 0 };
     bool event = timer <= task->watermark;
-    *ret_found = event || wall <= task->now_ms;
+    *ret_found = event || wall <= task->request.now_ms;
     if (!*ret_found)
         return STEP_OK;
     if (task_is_full(task))
         return STEP_FULL;
     if (event)
         task_apply_changes(task, task->rec_first, timer);
-    return call_timer(
-        task, event ? MR_CLOCK_EVENT : MR_CLOCK_WALL, event ? task->watermark : task->now_ms);
+    return call_timer(task, event ? MR_CLOCK_EVENT : MR_CLOCK_WALL,
+        event ? task->watermark : task->request.now_ms);
 }
 
 enum step_result task_handle_due(struct task *task)

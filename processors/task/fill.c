@@ -135,9 +135,9 @@ static enum input_reader_outcome place_unconfirmed(const struct task *task,
     if (outcome == INPUT_READER_RECORD) {
         (void)partition_clock_add(&clock, next, jump_max);
         *ret = ts < clock.time ? ts : clock.time;
-    } else if (outcome == INPUT_READER_EMPTY && input->stored) {
+    } else if (outcome == INPUT_READER_EMPTY && task->request.inputs[input - task->inputs].stored) {
         return INPUT_READER_EMPTY;
-    } else if (ts <= task->now_ms + jump_max) {
+    } else if (ts <= task->request.now_ms + jump_max) {
         *ret = ts;
     }
     return INPUT_READER_RECORD;
@@ -196,7 +196,7 @@ static void queue_sift(struct task *task, size_t at)
 /* Return whether an input without a known record can be ignored: it has processed its whole log. */
 static bool is_caught_up(const struct task *task, const struct task_next *next)
 {
-    return next->outcome == INPUT_READER_EMPTY && !task->inputs[next->slot].stored;
+    return next->outcome == INPUT_READER_EMPTY && !task->request.inputs[next->slot].stored;
 }
 
 static void queue_build(struct task *task)

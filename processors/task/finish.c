@@ -72,7 +72,7 @@ static enum step_result call_end(struct task *task)
 enum step_result task_finish(struct task *task)
 {
     if (task->end_called) {
-        task->finished = true;
+        task->result.finished = true;
         return STEP_OK;
     }
     if (task->finish_at == TASK_NO_TIME) {
@@ -94,6 +94,6 @@ enum step_result task_finish(struct task *task)
         return result;
     task->end_called = true;
     result = task_handle_due(task); /* timers that `end` has set */
-    task->finished = result == STEP_OK;
+    task->result.finished = result == STEP_OK;
     return result;
 }

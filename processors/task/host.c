@@ -14,7 +14,7 @@
 
 #include "processors/task/host_state.h"
 #include "processors/task/record_clock.h"
-#include "processors/task/task.h"
+#include "processors/task/task_internal.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/murmur2.h"
 #include "protocol/base/scope.h"
@@ -96,7 +96,7 @@ static int64_t host_inherited_time(const struct task *task)
 /* Return the partition for an output record, or an MR_ error. */
 static int host_choose_partition(struct task *task, const mr_out *out)
 {
-    int32_t count = task->targets[out->out].partitions;
+    int32_t count = task->request.targets[out->out].partitions;
     if (out->flags & MR_OUT_PARTITION) {
         if (out->partition < 0 || out->partition >= count)
             return task_fail_effect(task, FAULT_RECORD, MR_EINVAL,
@@ -182,7 +182,7 @@ static int64_t host_current_time(mr_task *handle)
 
 static int64_t host_now_ms(mr_task *handle)
 {
-    return host_task(handle)->now_ms;
+    return host_task(handle)->request.now_ms;
 }
 
 /* ---- configuration, log, counters ------------------------------------------------------------ */
@@ -211,31 +211,33 @@ static int host_fail(mr_task *handle, int verdict, const char *why)
 static void host_log(mr_task *handle, int level, const char *text)
 {
     struct task *task = host_task(handle);
-    if (task->line_count == TASK_LINES_MAX) {
-        task->lines_lost++;
+    if (task->result.line_count == TASK_LINES_MAX) {
+        task->result.lines_lost++;
         return;
     }
     char *line = mem_try_strndup(text ? text : "", text ? strnlen(text, LINE_MAX_LEN) : 0);
     if (line)
-        task->lines[task->line_count++] = (struct task_line){ .level = level, .text = line };
+        task->result.lines[task->result.line_count++] =
+            (struct task_line){ .level = level, .text = line };
 }
 
 static void host_count(mr_task *handle, const char *metric, int64_t n)
 {
     struct task *task = host_task(handle);
     size_t i = 0;
-    while (i < task->metric_count && strcmp(task->metrics[i].name, metric) != 0)
+    while (i < task->result.metric_count && strcmp(task->result.metrics[i].name, metric) != 0)
         i++;
     if (i == TASK_METRICS_MAX || strnlen(metric, METRIC_NAME_MAX + 1) > METRIC_NAME_MAX)
         return;
-    if (i == task->metric_count) {
+    if (i == task->result.metric_count) {
         char *name = mem_try_strdup(metric);
         if (!name)
             return;
-        task->metrics[task->metric_count++] = (struct task_metric){ .name = name, .value = 0 };
+        task->result.metrics[task->result.metric_count++] =
+            (struct task_metric){ .name = name, .value = 0 };
     }
-    if (__builtin_add_overflow(task->metrics[i].value, n, &task->metrics[i].value))
-        task->metrics[i].value = n < 0 ? INT64_MIN : INT64_MAX;
+    if (__builtin_add_overflow(task->result.metrics[i].value, n, &task->result.metrics[i].value))
+        task->result.metrics[i].value = n < 0 ? INT64_MIN : INT64_MAX;
 }
 
 /* ---- the table ------------------------------------------------------------------------------- */

@@ -3,7 +3,7 @@
 #ifndef PROCESSORS_TASK_HOST_STATE_H
 #define PROCESSORS_TASK_HOST_STATE_H
 
-#include "processors/task/task.h"
+#include "processors/task/task_internal.h"
 
 static inline struct task *host_task(mr_task *handle)
 {

@@ -119,9 +119,9 @@ enum step_result task_migrate(struct task *task)
             continue;
         task->migrating = i;
         if (migration->old_end < 0)
-            migration->old_end = task->stores[i].log_next;
+            migration->old_end = task->request.log_next[i];
         if (!migration->cursor.begun)
-            migration->new_begin = task->stores[i].log_next;
+            migration->new_begin = task->request.log_next[i];
         while (!migration->cursor.done) {
             if (task_is_full(task))
                 return STEP_FULL;

@@ -3,7 +3,7 @@
 
 #include <errno.h>
 
-#include "processors/task/task.h"
+#include "processors/task/task_internal.h"
 
 /* ---- rows as bytes --------------------------------------------------------------------------- */
 

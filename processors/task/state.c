@@ -4,7 +4,7 @@
 #include <errno.h>
 
 #include "processors/state/home.h"
-#include "protocol/base/mem.h"
+#include "protocol/base/numbers.h"
 
 /* ---- saving ---------------------------------------------------------------------------------- */
 
@@ -22,7 +22,7 @@ static void append_change(void *context, const struct store_row *row)
     /* A row with a time to live is restored with its own time. */
     bool lives = writer->spec->ttl_ms || writer->spec->table;
     struct record_view record = {
-        .timestamp = lives ? row->time : task->now_ms, .key = row->key, .value = row->value
+        .timestamp = lives ? row->time : task->request.now_ms, .key = row->key, .value = row->value
     };
     if (row->home != HOME_ROW_KEY) {
         uint8_t home[8];
@@ -34,7 +34,7 @@ static void append_change(void *context, const struct store_row *row)
     }
     if (writer->status == 0)
         writer->status = outputs_append(&task->outputs, writer->target, task->index, &record,
-            CODEC_NONE, task->targets[writer->target].size_max);
+            CODEC_NONE, task->request.targets[writer->target].size_max);
 }
 
 enum step_result task_append_changelogs(struct task *task)
@@ -50,63 +50,50 @@ enum step_result task_append_changelogs(struct task *task)
             return task_fail(task,
                 "store '%s': an entry is larger than its changelog topic accepts "
                 "(max.message.bytes %zu)",
-                task->stores[i].spec->decl->name, task->targets[writer.target].size_max);
+                task->stores[i].spec->decl->name, task->request.targets[writer.target].size_max);
     }
     return STEP_OK;
 }
 
-void task_encode_checkpoint(const struct task *task, struct out *to)
+static void update_saved_store(const struct task_store *store, struct task_checkpoint_store *saved)
 {
-    struct task_checkpoint checkpoint = {
-        .seq = task->seq,
-        .watermark = task->watermark,
-        .records = task->counters.records,
-        .emitted = task->counters.emitted,
-        .late = task->counters.late,
-        .dropped = task->counters.dropped,
-        .dead = task->counters.dead,
-        .ahead = task->counters.ahead,
-        .emitting = task->emission.active && !task->emission.early,
-        .emitting_store = task->emission.store,
-        .emitting_end = task->emission.id.end,
-        .emitting_rows_done = task->emission.rows_done,
-        .finish_at = task->finish_at,
-        .finished = task->end_called,
-        .inputs = mem_zalloc(task->input_count, sizeof(struct task_checkpoint_input)),
-        .input_count = task->input_count,
-        .stores = mem_zalloc(task->settings->store_count, sizeof(struct task_checkpoint_store)),
-        .store_count = task->settings->store_count,
+    const struct window_store *windows = store->windows;
+    *saved = (struct task_checkpoint_store){
+        .name = bytes_text(store->spec->decl->name),
+        .kind = store->spec->decl->kind,
+        .version = store->spec->decl->version,
+        .size_ms = windows ? windows->spec.size_ms : 0,
+        .step_ms = windows ? windows->spec.step_ms : 0,
+        .changelog = saved->changelog,
+        .log_start = store->log_start,
+        .closed_end = windows ? windows->closed_end : WINDOWS_NONE_CLOSED,
+        .window_kind = windows ? windows->spec.kind : 0,
+        .unreported =
+            windows && windows->ops->has_unreported && windows->ops->has_unreported(windows),
+        .old_end = -1,
     };
+    if (store->migration && !store->migration->cursor.done)
+        migration_save(store->migration, saved);
+}
+
+void task_update_progress(struct task *task)
+{
+    struct task_checkpoint *progress = &task->result.progress;
+    progress->seq = task->seq;
+    progress->watermark = task->watermark;
+    progress->counters = task->counters;
+    progress->emitting = task->emission.active && !task->emission.early;
+    progress->emitting_store = task->emission.store;
+    progress->emitting_end = task->emission.id.end;
+    progress->emitting_rows_done = task->emission.rows_done;
+    progress->finish_at = task->finish_at;
+    progress->finished = task->end_called;
     for (size_t i = 0; i < task->input_count; i++) {
-        const struct task_input *input = &task->inputs[i];
-        checkpoint.inputs[i] = (struct task_checkpoint_input){ input->topic, input->partition,
-            input->reader.position, input->time, input->first_end, input->stop_at };
+        progress->inputs[i].position = task->inputs[i].reader.position;
+        progress->inputs[i].time = task->inputs[i].time;
     }
-    for (size_t i = 0; i < checkpoint.store_count; i++) {
-        const struct task_store *store = &task->stores[i];
-        struct task_checkpoint_store *saved = &checkpoint.stores[i];
-        *saved = (struct task_checkpoint_store){
-            .name = bytes_text(store->spec->decl->name),
-            .kind = store->spec->decl->kind,
-            .version = store->spec->decl->version,
-            .size_ms = store->windows ? store->windows->spec.size_ms : 0,
-            .step_ms = store->windows ? store->windows->spec.step_ms : 0,
-            .changelog = store->changelog,
-            .log_start = store->log_start,
-            .closed_end = store->windows ? store->windows->closed_end : WINDOWS_NONE_CLOSED,
-            .window_kind = store->windows ? store->windows->spec.kind : 0,
-            .unreported = store->windows && store->windows->ops->has_unreported &&
-                          store->windows->ops->has_unreported(store->windows),
-            .old_end = -1,
-        };
-    }
-    for (size_t i = 0; i < checkpoint.store_count; i++) {
-        const struct migration *migration = task->stores[i].migration;
-        if (migration && !migration->cursor.done)
-            migration_save(migration, &checkpoint.stores[i]);
-    }
-    task_checkpoint_write(&checkpoint, to);
-    task_checkpoint_done(&checkpoint);
+    for (size_t i = 0; i < progress->store_count; i++)
+        update_saved_store(&task->stores[i], &progress->stores[i]);
 }
 
 void task_write_checkpoint(struct task *task)
@@ -120,12 +107,26 @@ void task_write_checkpoint(struct task *task)
             start = store->migration->new_begin;
         if (start < store->log_begin)
             start = store->log_begin;
-        store->log_start = start < store->log_next ? start : store->log_next;
+        store->log_start = int64_min(start, task->request.log_next[i]);
     }
-    task_encode_checkpoint(task, &task->checkpoint);
+    task_update_progress(task);
+    task_checkpoint_write(&task->result.progress, &task->result.checkpoint);
 }
 
 /* ---- restoring ------------------------------------------------------------------------------- */
+
+static void restore_from(struct task_store *store, int64_t offset)
+{
+    store->changelog_reader.position = store->changelog_reader.rollback_position =
+        store->log_begin = store->log_start = offset;
+}
+
+void task_set_changelog(struct task *task, size_t store, struct uuid id, int64_t start)
+{
+    restore_from(&task->stores[store], start);
+    task->result.progress.stores[store].changelog = id;
+    task->result.progress.stores[store].log_start = start;
+}
 
 static int apply_store_checkpoint(
     struct task *task, struct task_store *store, const struct task_checkpoint_store *saved)
@@ -151,8 +152,7 @@ static int apply_store_checkpoint(
     if (store->windows)
         store->windows->closed_end = saved->closed_end;
     store->unreported = saved->unreported;
-    store->changelog_reader.position = store->changelog_reader.rollback_position =
-        store->log_begin = store->log_start = saved->log_start;
+    restore_from(store, saved->log_start);
     return 0;
 }
 
@@ -162,8 +162,8 @@ int task_apply_checkpoint(struct task *task, const struct task_checkpoint *check
     task->watermark = checkpoint->watermark;
     task->finish_at = checkpoint->finish_at;
     task->end_called = checkpoint->finished;
-    task->counters = (struct task_counters){ checkpoint->records, checkpoint->emitted,
-        checkpoint->late, checkpoint->dropped, checkpoint->dead, checkpoint->ahead };
+    task->counters = checkpoint->counters;
+    task_update_progress(task);
     for (size_t i = 0; i < checkpoint->store_count; i++) {
         const struct task_checkpoint_store *saved = &checkpoint->stores[i];
         struct task_store *store = NULL;
@@ -174,8 +174,7 @@ int task_apply_checkpoint(struct task *task, const struct task_checkpoint *check
         if (!store) {
             (void)task_fail(task,
                 "there is state of a store '%.*s', which is no longer declared; to start without "
-                "the "
-                "old state, unload the processor with --forget",
+                "the old state, unload the processor with --forget",
                 (int)saved->name.len, (const char *)saved->name.data);
             return -EINVAL;
         }
@@ -191,6 +190,7 @@ int task_apply_checkpoint(struct task *task, const struct task_checkpoint *check
                     .closes = end + store->windows->spec.grace_ms },
                 .rows_done = checkpoint->emitting_rows_done };
     }
+    task_update_progress(task);
     return 0;
 }
 
@@ -206,8 +206,7 @@ static enum step_result restore_store(struct task *task, struct task_store *stor
         if (r)
             return task_fail(task,
                 "changelog of store '%s': the record at offset %lld was not written by the "
-                "processor; "
-                "only the processor may produce to this topic",
+                "processor; only the processor may produce to this topic",
                 store->spec->decl->name, (long long)head->offset);
         store->changelog_reader.position = head->offset + 1;
         input_reader_take(&store->changelog_reader);

@@ -7,7 +7,7 @@
 #ifndef PROCESSORS_TASK_STEP_H
 #define PROCESSORS_TASK_STEP_H
 
-#include "processors/task/task.h"
+#include "processors/task/task_internal.h"
 
 /* A row or a timer, for its dead letter. */
 struct dead_item {
@@ -19,7 +19,7 @@ enum step_result {
     STEP_OK = 0,
     STEP_FULL,   /* commit this write batch, then step again */
     STEP_RETRY,  /* undo the write batch and step again later */
-    STEP_FAILED, /* undo the write batch; task->reason says why */
+    STEP_FAILED, /* undo the write batch; task->result.reason says why */
 };
 
 /* ---- task.c ---------------------------------------------------------------------------------- */
@@ -30,8 +30,6 @@ bool task_state_fits(const struct task *task);
 bool task_is_full(const struct task *task);
 /* Return the approximate size of the write batch. */
 size_t task_write_batch_bytes(const struct task *task);
-/* Reset the fields that hold the result of a step. */
-void task_clear_result(struct task *task);
 /* Store the reason of a failure. Returns STEP_FAILED. */
 enum step_result task_fail(struct task *task, const char *format, ...) PRINTF_LIKE(2, 3);
 
@@ -62,7 +60,7 @@ enum step_result task_fill_array(struct task *task);
 
 /* ---- call.c ---------------------------------------------------------------------------------- */
 
-/* Set task->reason after a callback has failed, and return the result of the step. */
+/* Set task->result.reason after a callback has failed, and return the result of the step. */
 enum step_result task_callback_failed(struct task *task, int verdict);
 /* Handle the verdict of `window` or `timer`: if the current row (or the timer) must be skipped,
  * undo its effects, and write a dead letter if this is requested. STEP_FULL: call again with the
@@ -147,7 +145,9 @@ void task_apply_record(struct task *task, uint32_t index);
 
 /* Append the changes of all stores to the changelog batches. */
 enum step_result task_append_changelogs(struct task *task);
-/* Encode the checkpoint of the write batch into task.checkpoint. */
+/* Copy the positions, times and counters into result.progress. */
+void task_update_progress(struct task *task);
+/* Encode the checkpoint of the write batch into result.checkpoint. */
 void task_write_checkpoint(struct task *task);
 /* Apply the changelog records in stores[].changelog_reader to the stores. */
 enum step_result task_restore(struct task *task);

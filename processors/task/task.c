@@ -25,7 +25,7 @@
  *  - there is no current record while windows are emitted
  *  - the closed_end of windows does not change while the plugin processes an array
  */
-#include "processors/task/task.h"
+#include "processors/task/task_internal.h"
 
 #include <errno.h>
 #include <stdarg.h>
@@ -33,6 +33,7 @@
 #include <string.h>
 
 #include "processors/state/tables/kv_table.h"
+#include "processors/task/proxy.h"
 #include "processors/task/step.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
@@ -66,11 +67,11 @@ struct task *task_create(const struct task_settings *settings, int32_t index)
     task->settings = settings;
     task->processor = settings->processor;
     task->index = index;
-    task->advance_to = task->watermark = TASK_NO_TIME;
-    task->next_due = task->next_wall_ms = INT64_MAX;
+    task->request.advance_to = task->watermark = TASK_NO_TIME;
+    task->result.next_due = task->result.next_wall_ms = INT64_MAX;
     task->finish_at = TASK_NO_TIME;
-    task->write_batch_bytes = TASK_WRITE_BATCH_BYTES;
-    task->write_batch_bytes_max = TASK_WRITE_BATCH_BYTES_MAX;
+    task->request.write_batch_bytes = TASK_WRITE_BATCH_BYTES;
+    task->request.write_batch_bytes_max = TASK_WRITE_BATCH_BYTES_MAX;
     task->stores = mem_zalloc(settings->store_count, sizeof(*task->stores));
     for (size_t i = 0; i < settings->store_count; i++) {
         struct task_store *store = &task->stores[i];
@@ -78,8 +79,13 @@ struct task *task_create(const struct task_settings *settings, int32_t index)
         input_reader_init(&store->changelog_reader, 0);
         create_store(task, store);
     }
-    task->target_count = settings->output_count + settings->store_count + 1;
-    task->targets = mem_zalloc(task->target_count, sizeof(*task->targets));
+    task->request.target_count = settings->output_count + settings->store_count + 1;
+    task->request.targets = mem_zalloc(task->request.target_count, sizeof(*task->request.targets));
+    task->request.store_count = task->result.progress.store_count = settings->store_count;
+    task->request.log_next = mem_zalloc(settings->store_count, sizeof(*task->request.log_next));
+    task->result.progress.stores =
+        mem_zalloc(settings->store_count, sizeof(*task->result.progress.stores));
+    task_update_progress(task);
     outputs_init(&task->outputs, TASK_BATCH_MAX, &task->undo_log);
     compressor_init(&task->compressor);
     arena_init(&task->extras, (size_t)2 * TASK_EXTRAS_MAX);
@@ -92,8 +98,8 @@ void task_use_stage(struct task *task, struct task_stage *stage)
     task->recs = stage->recs;
 }
 
-struct task_input *task_add_input(struct task *task, uint16_t input, int32_t partition,
-    struct uuid topic, const struct task_checkpoint_input *saved)
+void task_add_input(struct task *task, uint16_t input, int32_t partition, struct uuid topic,
+    const struct task_checkpoint_input *saved)
 {
     mem_grow(task->inputs, &task->input_capacity, task->input_count + 1);
     for (size_t i = 0; i < task->input_count; i++)
@@ -104,34 +110,28 @@ struct task_input *task_add_input(struct task *task, uint16_t input, int32_t par
     const mr_in_decl *decl = task->processor->inputs[input];
     *added = (struct task_input){ .input = input,
         .partition = partition,
-        .topic = topic,
         .internal = task->settings->internal[input],
         .table = decl->role != MR_IN_STREAM,
         .passed = decl->role == MR_IN_STREAM || decl->flags & MR_IN_CHANGES,
         .first_end = decl->flags & MR_IN_FIRST || decl->role == MR_IN_GLOBAL ? saved->first_end : 0,
-        .stop_at = saved->stop_at,
-        .active = true,
         .time = saved->time };
     mem_grow(task->queue, &task->queue_capacity, task->input_count);
     for (size_t i = 0; i < task->input_count; i++) {
         struct input_reader *reader = &task->inputs[i].reader;
         input_reader_init(reader, &task->inputs[i] == added ? saved->position : reader->position);
     }
-    return added;
-}
-
-void task_clear_result(struct task *task)
-{
-    task->status = TASK_IDLE;
-    task->reason[0] = '\0';
-    task->failed_at = (struct task_place){ .offset = -1 };
-    task->more = false;
-    task->sealed.len = task->checkpoint.len = 0;
-    task->batch_count = 0;
-    for (size_t i = 0; i < task->line_count; i++)
-        mem_free(task->lines[i].text);
-    task->line_count = 0;
-    task->lines_lost = 0;
+    struct task_request *request = &task->request;
+    struct task_checkpoint *progress = &task->result.progress;
+    size_t last = task->input_count - 1;
+    request->input_count = progress->input_count = task->input_count;
+    request->inputs = mem_realloc(request->inputs, task->input_capacity * sizeof(*request->inputs));
+    request->inputs[last] = (struct task_request_input){
+        .input = input, .internal = added->internal, .active = true, .time = saved->time.clock.time
+    };
+    progress->inputs =
+        mem_realloc(progress->inputs, task->input_capacity * sizeof(*progress->inputs));
+    progress->inputs[last] = (struct task_checkpoint_input){ topic, partition, saved->position,
+        saved->time, added->first_end, saved->stop_at };
 }
 
 /* End the current write batch: keep its changes, or undo them. */
@@ -151,7 +151,7 @@ void task_destroy(struct task *task)
     if (!task)
         return;
     finish_write_batch(task, false);
-    task_clear_result(task);
+    task_result_clear(&task->result);
     for (size_t i = 0; i < task->input_count; i++) {
         input_reader_release(&task->inputs[i].reader, true);
         input_reader_done(&task->inputs[i].reader);
@@ -163,8 +163,8 @@ void task_destroy(struct task *task)
         store->rows->ops->destroy(store->rows);
         migration_free(store->migration);
     }
-    for (size_t i = 0; i < task->metric_count; i++)
-        mem_free(task->metrics[i].name);
+    for (size_t i = 0; i < task->result.metric_count; i++)
+        mem_free(task->result.metrics[i].name);
     for (size_t i = 0; i < TASK_SCANS_MAX; i++)
         out_done(&task->scans[i].high);
     mem_free(task->changes);
@@ -173,34 +173,19 @@ void task_destroy(struct task *task)
     compressor_done(&task->compressor);
     arena_done(&task->extras);
     window_rows_done(&task->rows);
-    out_done(&task->sealed);
-    out_done(&task->checkpoint);
+    out_done(&task->result.sealed);
+    out_done(&task->result.checkpoint);
     out_done(&task->scratch);
-    mem_free(task->batches);
+    mem_free(task->result.batches);
     mem_free(task->inputs);
     mem_free(task->queue);
     mem_free(task->stores);
-    mem_free(task->targets);
+    mem_free(task->request.inputs);
+    mem_free(task->request.targets);
+    mem_free(task->request.log_next);
+    task_checkpoint_done(&task->result.progress);
     mem_free(task->own_stage);
     mem_free(task);
-}
-
-void task_release_chunks(struct task *task)
-{
-    for (size_t i = 0; i < task->input_count; i++)
-        input_reader_release(&task->inputs[i].reader, false);
-    for (size_t i = 0; i < task->settings->store_count; i++)
-        input_reader_release(&task->stores[i].changelog_reader, false);
-}
-
-uint32_t task_target_changelog(const struct task *task, size_t store)
-{
-    return (uint32_t)(task->settings->output_count + store);
-}
-
-uint32_t task_target_dead_letters(const struct task *task)
-{
-    return (uint32_t)task->target_count - 1;
 }
 
 /* ---- errors ---------------------------------------------------------------------------------- */
@@ -210,9 +195,9 @@ enum step_result task_fail(struct task *task, const char *format, ...)
 {
     va_list args;
     va_start(args, format);
-    (void)vsnprintf(task->reason, sizeof(task->reason), format, args);
+    (void)vsnprintf(task->result.reason, sizeof(task->result.reason), format, args);
     va_end(args);
-    url_passwords_hide(task->reason); /* a plugin may quote its settings */
+    url_passwords_hide(task->result.reason); /* a plugin may quote its settings */
     return STEP_FAILED;
 }
 
@@ -264,10 +249,10 @@ bool task_state_fits(const struct task *task)
 
 bool task_is_full(const struct task *task)
 {
-    size_t effects_max = TASK_EFFECTS_MAX, bytes_max = task->write_batch_bytes;
+    size_t effects_max = TASK_EFFECTS_MAX, bytes_max = task->request.write_batch_bytes;
     /* Early results are added to a write batch that may be full, but leave room in it. */
     if (task->reporting)
-        effects_max *= 2, bytes_max = (bytes_max + task->write_batch_bytes_max) / 2;
+        effects_max *= 2, bytes_max = (bytes_max + task->request.write_batch_bytes_max) / 2;
     return task_write_batch_bytes(task) >= bytes_max || task->undo_log.count >= effects_max ||
            (!task->reporting &&
                task->counters.records - task->rollback_counters.records >= TASK_RECORDS_MAX);
@@ -291,11 +276,11 @@ int task_check_limits(struct task *task)
     if (!task_state_fits(task))
         return task_fail_effect(task, FAULT_PROGRAM, MR_ELIMIT, STATE_TOO_LARGE,
             (long long)task->settings->state_bytes_max);
-    if (bytes > task->write_batch_bytes_max)
+    if (bytes > task->request.write_batch_bytes_max)
         return task_fail_effect(task, FAULT_SIZE, MR_ELIMIT,
             "the effects of one record are larger than one commit can be (%zu bytes)",
-            task->write_batch_bytes_max);
-    if (bytes >= task->write_batch_bytes || task->undo_log.count >= TASK_EFFECTS_MAX)
+            task->request.write_batch_bytes_max);
+    if (bytes >= task->request.write_batch_bytes || task->undo_log.count >= TASK_EFFECTS_MAX)
         task_end_call_early(task);
     return 0;
 }
@@ -329,26 +314,29 @@ static void begin_write_batch(struct task *task)
 {
     if (task->write_batch_sealed)
         finish_write_batch(task, true);
-    task_clear_result(task);
+    task_result_clear(&task->result);
     task_begin_migration(task);
     task->rollback_watermark = task->watermark;
     task->rollback_emission = task->emission;
     task->rollback_counters = task->counters;
     task->rollback_finish_at = task->finish_at;
     task->rollback_end_called = task->end_called;
-    task->finished = false;
+    task->result.finished = false;
     task->crowded = windows_are_crowded(task);
     expire_rows(task);
     resume_reports(task);
     for (size_t i = 0; i < task->input_count; i++) {
         struct task_input *input = &task->inputs[i];
+        const struct task_request_input *given = &task->request.inputs[i];
+        if (input->internal)
+            input->time.clock.time = given->time;
         input->rollback_time = input->time;
-        if (input->reader.position < input->skip_to)
-            input_reader_seek(&input->reader, input->skip_to);
+        if (input->reader.position < given->skip_to)
+            input_reader_seek(&input->reader, given->skip_to);
     }
     for (size_t i = 0; i < task->settings->store_count; i++) {
         struct task_store *store = &task->stores[i];
-        store->rows->log_next = store->log_next;
+        store->rows->log_next = task->request.log_next[i];
         if (store->windows)
             store->rollback_closed_end = store->windows->closed_end;
     }
@@ -365,7 +353,7 @@ static void undo_write_batch(struct task *task)
     task_undo_migration(task);
     task->finish_at = task->rollback_finish_at;
     task->end_called = task->rollback_end_called;
-    task->finished = false;
+    task->result.finished = false;
     task->counters = task->rollback_counters;
     for (size_t i = 0; i < task->input_count; i++) {
         task->inputs[i].time = task->inputs[i].rollback_time;
@@ -384,12 +372,12 @@ static void undo_write_batch(struct task *task)
 static bool advance_idle_time(struct task *task)
 {
     for (size_t i = 0; i < task->input_count; i++) {
-        if (task->inputs[i].active)
+        if (task->request.inputs[i].active)
             return false;
     }
-    if (task->advance_to <= task->watermark)
+    if (task->request.advance_to <= task->watermark)
         return false;
-    task->watermark = task->advance_to;
+    task->watermark = task->request.advance_to;
     return true;
 }
 
@@ -418,7 +406,7 @@ static enum step_result fill_write_batch(struct task *task)
             if (result != STEP_OK)
                 return result;
             if (task->rec_count == 0 && task->change_count == 0 && !advance_idle_time(task))
-                return task->finish ? task_finish(task) : STEP_OK;
+                return task->request.finish ? task_finish(task) : STEP_OK;
             if (task->rec_count == 0)
                 continue;
         }
@@ -464,20 +452,20 @@ static enum step_result seal_write_batch(struct task *task)
     enum step_result result = task_append_changelogs(task);
     if (result != STEP_OK)
         return result;
-    int error = outputs_seal(&task->outputs, &task->compressor, &task->sealed, &task->batches,
-        &task->batch_count, &task->batch_capacity);
+    int error = outputs_seal(&task->outputs, &task->compressor, &task->result.sealed,
+        &task->result.batches, &task->result.batch_count, &task->result.batch_capacity);
     if (error)
         return task_fail(task, "can't build an output record batch: %s", c_strerror(-error));
-    for (size_t i = 0; i < task->batch_count; i++) {
-        if (task->batches[i].target < task->settings->output_count)
-            task->counters.emitted += (uint64_t)task->batches[i].count;
+    for (size_t i = 0; i < task->result.batch_count; i++) {
+        if (task->result.batches[i].target < task->settings->output_count)
+            task->counters.emitted += (uint64_t)task->result.batches[i].count;
     }
     task->seq++;
     for (size_t i = 0; i < task->input_count; i++)
         input_reader_commit(&task->inputs[i].reader);
     task_write_checkpoint(task);
     task->write_batch_sealed = true;
-    task->status = TASK_SEALED;
+    task->result.status = TASK_SEALED;
     return STEP_OK;
 }
 
@@ -495,15 +483,15 @@ static enum step_result task_step(struct task *task)
             result = reported;
     }
     if (result == STEP_OK || result == STEP_FULL) {
-        task->more = result == STEP_FULL;
+        task->result.more = result == STEP_FULL;
         return_unused_records(task);
         result = seal_write_batch(task);
     }
     if (result != STEP_OK) {
         undo_write_batch(task);
-        task->sealed.len = task->checkpoint.len = 0;
-        task->batch_count = 0;
-        task->more = false;
+        task->result.sealed.len = task->result.checkpoint.len = 0;
+        task->result.batch_count = 0;
+        task->result.more = false;
     }
     return result;
 }
@@ -522,12 +510,12 @@ void task_run(struct task *task, enum task_job job)
 {
     enum step_result result = STEP_OK;
     if (job == TASK_QUERY) {
-        task->status = TASK_IDLE;
-        task_query(task, task->query);
+        task->result.status = TASK_IDLE;
+        task_query(task, task->request.query);
         return;
     }
     if (job != TASK_STEP)
-        task_clear_result(task); /* a step does this when it begins a write batch */
+        task_result_clear(&task->result); /* a step does this when it begins a write batch */
     switch (job) {
     case TASK_CREATE: result = create_instance(task); break;
     case TASK_RESTORE: result = task_restore(task); break;
@@ -536,11 +524,14 @@ void task_run(struct task *task, enum task_job job)
     case TASK_QUERY: break;
     }
     if (result == STEP_RETRY)
-        task->status = TASK_RETRY;
+        task->result.status = TASK_RETRY;
     else if (result == STEP_FAILED)
-        task->status = TASK_FAILED;
-    task->next_due = task_next_due(task);
-    task->next_wall_ms = task->timers ? task_timers_next(task->timers, MR_CLOCK_WALL) : INT64_MAX;
+        task->result.status = TASK_FAILED;
+    if (task->result.status != TASK_SEALED)
+        task_update_progress(task);
+    task->result.next_due = task_next_due(task);
+    task->result.next_wall_ms =
+        task->timers ? task_timers_next(task->timers, MR_CLOCK_WALL) : INT64_MAX;
 }
 
 /* ---- effects on outputs ---------------------------------------------------------------------- */
@@ -548,7 +539,7 @@ void task_run(struct task *task, enum task_job job)
 int task_emit(
     struct task *task, uint16_t output, int32_t partition, const struct record_view *record)
 {
-    size_t size_max = task->targets[output].size_max;
+    size_t size_max = task->request.targets[output].size_max;
     int r = outputs_append(
         &task->outputs, output, partition, record, task->settings->compression, size_max);
     if (r == -EMSGSIZE)

@@ -3,6 +3,7 @@
 
 #include "processors/plugin/module.h"
 #include "processors/task/step.h"
+#include "protocol/base/numbers.h"
 
 /* ---- the current time ------------------------------------------------------------------------ */
 
@@ -60,16 +61,12 @@ static int64_t advancing_time(const struct task *task, const struct task_meta *m
 
 /* ---- the watermark --------------------------------------------------------------------------- */
 
-int64_t task_newest_time(const struct task *task)
+/* Return the greatest time of all inputs, or TASK_NO_TIME. */
+static int64_t newest_time(const struct task *task)
 {
-    int64_t newest = TASK_NO_TIME, limit = task->now_ms + task->settings->time_jump_max_ms;
-    for (size_t i = 0; i < task->input_count; i++) {
-        const struct partition_clock *clock = &task->inputs[i].time.clock;
-        if (clock->time > newest)
-            newest = clock->time;
-        if (clock->unconfirmed > newest && clock->unconfirmed <= limit)
-            newest = clock->unconfirmed;
-    }
+    int64_t newest = TASK_NO_TIME, limit = task->request.now_ms + task->settings->time_jump_max_ms;
+    for (size_t i = 0; i < task->input_count; i++)
+        newest = int64_max(newest, partition_clock_newest(task->inputs[i].time.clock, limit));
     return newest;
 }
 
@@ -78,8 +75,9 @@ static bool input_counts(const struct task *task, const struct task_input *input
 {
     if (!input->passed)
         return false;
-    bool has_records = input->stored || input->reader.chunks_held;
-    return input->active && (has_records || !task->crowded);
+    const struct task_request_input *given = &task->request.inputs[input - task->inputs];
+    bool has_records = given->stored || input->reader.chunks_held;
+    return given->active && (has_records || !task->crowded);
 }
 
 int64_t task_update_watermark(struct task *task)
@@ -91,7 +89,7 @@ int64_t task_update_watermark(struct task *task)
             low = input->time.clock.time;
     }
     if (low == INT64_MAX) /* no input counts */
-        low = task_newest_time(task);
+        low = newest_time(task);
     if (low > task->watermark)
         task->watermark = low;
     return task->watermark;

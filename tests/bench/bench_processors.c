@@ -103,12 +103,13 @@ static struct task *process_one_post(const struct task_settings *settings)
 {
     struct task_checkpoint_input begin = task_checkpoint_input_new(0);
     struct task *task = task_create(settings, 0);
-    struct task_input *input = task_add_input(task, 0, 0, (struct uuid){ { 1 } }, &begin);
-    input_reader_add_chunk(&input->reader, one_post(), 1, (struct aborted_batches){ 0 });
-    for (size_t i = 0; i < task->target_count; i++)
-        task->targets[i] = (struct task_target){ 1, 1 << 20 };
+    task_add_input(task, 0, 0, (struct uuid){ { 1 } }, &begin);
+    task_add_chunk(task, 0, (struct task_chunk){ one_post(), 1 });
+    for (size_t i = 0; i < task_request(task)->target_count; i++)
+        task_request(task)->targets[i] = (struct task_target){ 1, 1 << 20 };
     run_task(task, TASK_STEP);
-    CHECK(task->status == TASK_SEALED && task->counters.records == 1);
+    CHECK(task_result(task)->status == TASK_SEALED &&
+          task_result(task)->progress.counters.records == 1);
     return task;
 }
 
@@ -131,7 +132,7 @@ static void measure_restarts(struct clock *clock, const struct setting *given, s
         int64_t start_ns = clock_monotonic_ns(clock);
         worker_process_kill(worker, "killed");
         run_task(task, TASK_STEP);
-        CHECK(task->status == TASK_LOST);
+        CHECK(task_result(task)->status == TASK_LOST);
         task_destroy(task);
         task = process_one_post(&settings);
         ms[i] = (double)(clock_monotonic_ns(clock) - start_ns) / 1e6;

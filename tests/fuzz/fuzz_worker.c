@@ -70,20 +70,21 @@ static void edit(struct out *message, struct out *sealed, const uint8_t *edits, 
 static void check_accepted(const struct task *task, const int64_t *sent_ends)
 {
     struct task_checkpoint checkpoint;
-    for (size_t i = 0; i < task->batch_count; i++) {
-        const struct sealed_batch *batch = &task->batches[i];
+    for (size_t i = 0; i < task->result.batch_count; i++) {
+        const struct sealed_batch *batch = &task->result.batches[i];
         struct batch_view view;
-        CHECK(batch->at + batch->len <= task->sealed.len);
-        CHECK(batch_parse(bytes_of(task->sealed.data + batch->at, batch->len), &view) == BATCH_OK);
+        CHECK(batch->at + batch->len <= task->result.sealed.len);
+        CHECK(batch_parse(bytes_of(task->result.sealed.data + batch->at, batch->len), &view) ==
+              BATCH_OK);
         CHECK(batch_check(&view) == BATCH_OK && view.size == batch->len && view.count > 0);
         CHECK(!batch_is_control(&view) && !batch_is_transactional(&view) && view.producer_id == -1);
-        CHECK(batch->target < task->target_count && batch->partition >= 0 &&
-              batch->partition < task->targets[batch->target].partitions);
+        CHECK(batch->target < task->request.target_count && batch->partition >= 0 &&
+              batch->partition < task->request.targets[batch->target].partitions);
     }
-    if (task->status != TASK_SEALED)
+    if (task->result.status != TASK_SEALED)
         return;
-    CHECK(task_checkpoint_read(
-              bytes_of(task->checkpoint.data, task->checkpoint.len), &checkpoint) == 0);
+    CHECK(task_checkpoint_read(bytes_of(task->result.checkpoint.data, task->result.checkpoint.len),
+              &checkpoint) == 0);
     for (size_t i = 0; i < task->input_count; i++) {
         CHECK(task->inputs[i].reader.position >= 0);
         CHECK(task->inputs[i].reader.position <= sent_ends[i]);
@@ -99,12 +100,12 @@ static void try_result(const uint8_t *edits, size_t size)
     pair_begin(&pair);
     pair_step(&pair);
     pair_answer(&pair);
-    edit(&pair.message, &pair.broker->sealed, edits, size);
+    edit(&pair.message, &pair.broker->result.sealed, edits, size);
     for (size_t i = 0; i < PAIR_PARTITIONS; i++)
         sent_ends[i] = input_reader_sent_end(&pair.broker->inputs[i].reader);
     if (pair_accept(&pair)) {
-        CHECK(pair.broker->seq == 0 && pair.broker->inputs[0].reader.position == 0);
-        pair.broker->batch_count = 0;
+        CHECK(pair.broker->result.progress.seq == 0 && pair.broker->inputs[0].reader.position == 0);
+        pair.broker->result.batch_count = 0;
     }
     check_accepted(pair.broker, sent_ends);
     pair_end(&pair);
@@ -132,13 +133,14 @@ static void try_query(struct pair *pair, const uint8_t *edits, size_t size)
     struct task_query query = { .from = bytes_text("a"), .to = bytes_text("b") };
     struct out rows = { 0 };
     enum task_job job;
-    pair->broker->query = pair->worker->query = &query;
+    pair->broker->request.query = pair->worker->request.query = &query;
     pair->message.len = 0;
-    message_run_write(pair->broker, TASK_QUERY, &pair->message);
+    message_run_write(3, TASK_QUERY, &pair->broker->request, &pair->message);
     edit(&pair->message, NULL, edits, size);
     struct cursor from = cursor_of(bytes_of(pair->message.data, pair->message.len));
     (void)cursor_i64(&from);
-    if (message_run_read(&from, &pair->texts, pair->worker, &job) == 0 && job == TASK_QUERY)
+    if (message_run_read(&from, &pair->texts, &pair->worker->request, &job) == 0 &&
+        job == TASK_QUERY)
         CHECK(query.store < pair->settings.store_count);
     query.count = 2;
     state_row_write(&row, &rows);
@@ -147,7 +149,7 @@ static void try_query(struct pair *pair, const uint8_t *edits, size_t size)
     query_result_write(&query, &pair->message);
     edit(&pair->message, NULL, edits, size);
     edit(&rows, NULL, edits, size);
-    if (!query_result_accept(pair->broker, bytes_of(pair->message.data, pair->message.len), &rows))
+    if (!query_result_accept(&query, bytes_of(pair->message.data, pair->message.len), &rows))
         CHECK(query.count == 0 || query.rows.len > 0);
     out_done(&rows);
     out_done(&query.rows);
@@ -160,16 +162,16 @@ static void try_run(const uint8_t *edits, size_t size)
     struct pair pair;
     enum task_job job;
     pair_begin(&pair);
-    pair.worker->query = &query;
-    pair.broker->skips = skips;
-    pair.broker->skip_count = 1;
+    pair.worker->request.query = &query;
+    pair.broker->request.skips = skips;
+    pair.broker->request.skip_count = 1;
     pair.message.len = 0;
-    message_run_write(pair.broker, TASK_STEP, &pair.message);
+    message_run_write(3, TASK_STEP, &pair.broker->request, &pair.message);
     edit(&pair.message, NULL, edits, size);
     struct cursor from = cursor_of(bytes_of(pair.message.data, pair.message.len));
     (void)cursor_i64(&from);
-    if (message_run_read(&from, &pair.texts, pair.worker, &job) == 0)
-        CHECK(job <= TASK_QUERY && pair.worker->skip_count <= 1);
+    if (message_run_read(&from, &pair.texts, &pair.worker->request, &job) == 0)
+        CHECK(job <= TASK_QUERY && pair.worker->request.skip_count <= 1);
     try_query(&pair, edits, size);
     pair_end(&pair);
 }

@@ -102,6 +102,7 @@ unit_tests = {
   'processors/isolation/worker_result': [processors_dep],
   'processors/loaders/plugin': [processors_dep],
   'processors/loop/restarts': [processors_dep],
+  'processors/loop/task_loop': [processors_dep],
   'processors/plugin/module': [processors_dep],
   'processors/plugin/settings': [processors_dep],
   'processors/remote/registry': [remote_dep],

@@ -56,6 +56,9 @@ CONFINED = {
     "openssl/ssl.h": ["broker/tls/", "broker/network/socket_tls.c", "tools/bench/tls.c"],
 }
 
+# Headers that only the files of their own folder, and tests, may include.
+PRIVATE = {f"processors/task/{name}.h" for name in ("task_internal", "step", "host_state", "migrate")}
+
 # Calls, why they are banned, and the folders in which they are. Plugins and tests are programs of their own.
 HOUSE = ("protocol", "storage", "processors", "broker", "tools")
 LIBRARY = ("protocol", "storage", "processors", "broker")
@@ -206,6 +209,15 @@ def rule_arrows(root, files):
                 yield file.path, number, f'write the include from the root: "{whole}"'
             elif quoted and runs_backwards(file.path, name):
                 yield file.path, number, f"{folder}/ may not know {name}"
+
+
+def rule_private(root: pathlib.Path, files: list[File]) -> Iterator[tuple[str, int, str]]:
+    """a private header is included only in its folder, and there by no public header"""
+    for file in files:
+        for number, _, name in includes(file) if file.is_c and file.folder != "tests" else ():
+            inside = posixpath.dirname(name) == posixpath.dirname(file.path)
+            if name in PRIVATE and not (inside and (file.suffix == ".c" or file.path in PRIVATE)):
+                yield file.path, number, f"{name} is private"
 
 
 def rule_order(root: pathlib.Path, files: list[File]) -> Iterator[tuple[str, int, str]]:
@@ -399,7 +411,7 @@ def rule_headers_told(root, files):
 
 RULES = [rule_arrows, rule_order, rule_unit_tests, rule_structs, rule_libraries, rule_calls, rule_locale,
          rule_functions, rule_columns, rule_guards, rule_globals, rule_typedefs, rule_top_level, rule_readmes,
-         rule_leftovers, rule_headers_told, rule_output]
+         rule_leftovers, rule_headers_told, rule_output, rule_private]
 
 
 def broken(root, rule, files, used):
@@ -433,6 +445,7 @@ def check(root):
 
 PLANTED = {
     "arrows": ("storage/a.c", '/* a */\n#include "broker/b.h"\n'),
+    "private": ("processors/loop/a.c", '/* a */\n#include "processors/task/task_internal.h"\n'),
     "order": ("processors/sql/new/a.c", "/* a */\n"),
     "unit_tests": ("tests/unit/storage/new/test_a.c", "/* a */\n"),
     "structs": ("storage/a.h", "/* a */\n#ifndef A_H\n#define A_H\nstruct first {\n};\n#endif\n"),
@@ -457,6 +470,7 @@ PLANTED_INCLUDES = [(rule, (path, f'/* a */\n#include "{name}"\n')) for rule, pa
     ("arrows", "processors/state/a.c", "processors/state/tables/b.h"),
     ("arrows", "tools/commands/top/a.c", "tools/commands/b.h"),
     ("arrows", "storage/wal/a.c", "../log/b.h"),
+    ("nothing", "processors/task/a.c", "processors/task/task_internal.h"),
     ("order", "broker/a.c", "broker/config/b.h"),
     ("order", "broker/config/new/a.c", "broker/config/b.h"),
     ("nothing", "processors/sql/live/a.c", "processors/sql/rows/b.h"),

@@ -91,22 +91,27 @@ int attempt_read(struct attempt *attempt, struct feed *feed, struct buffer **ret
     return r;
 }
 
-int attempt_run_task(struct attempt *attempt, struct task *task, enum task_job job)
+static void log_for_task(void *context, enum log_level level, const char *text)
 {
-    static const enum log_level levels[] = { LOG_ERROR, LOG_WARNING, LOG_INFO };
-    const char *name = attempt->processor->name;
-    task->now_ms = job_wall_ms();
-    task_run(task, job);
-    task_release_chunks(task);
-    for (size_t i = 0; i < task->line_count; i++) {
-        size_t level = (size_t)task->lines[i].level;
-        if (level < ARRAY_COUNT(levels))
-            job_log(levels[level], "%s: %s", name, task->lines[i].text);
-    }
-    if (task->lines_lost)
-        job_log(LOG_WARNING, "%s logged %llu more lines, which are dropped", name,
-            (unsigned long long)task->lines_lost);
-    return task->status == TASK_FAILED ? attempt_fail(attempt, -EIO, "%s", task->reason) : 0;
+    const struct attempt *attempt = context;
+    if (level != LOG_DEBUG)
+        job_log(level, "%s%s", attempt->processor->name, text);
+}
+
+void attempt_create_task(struct attempt *attempt, struct fed_task *fed, int32_t index)
+{
+    task_loop_init(&fed->loop, &attempt->processor->settings, index,
+        (struct task_logger){ log_for_task, attempt });
+}
+
+int attempt_run_task(struct attempt *attempt, struct task_loop *loop, enum task_job job)
+{
+    const struct task_result *result = loop->result;
+    if (job != TASK_STEP)
+        loop->request->now_ms = job_wall_ms();
+    task_run(loop->task, job);
+    task_loop_end_job(loop);
+    return result->status == TASK_FAILED ? attempt_fail(attempt, -EIO, "%s", result->reason) : 0;
 }
 
 /* ---- begin and end --------------------------------------------------------------------------- */
@@ -168,18 +173,14 @@ int attempt_open(struct attempt *attempt, struct worker *worker)
 
 static void close_task(struct attempt *attempt, struct fed_task *fed)
 {
-    if (!fed->task)
+    if (!fed->loop.task)
         return;
-    for (size_t i = 0; i < fed->task->input_count; i++) {
+    for (size_t i = 0; i < fed->loop.request->input_count; i++)
         feed_stop(&attempt->feeds, &fed->feeds[i]);
-        if (fed->feeds[i].writers)
-            writers_done(fed->feeds[i].writers);
-        mem_free(fed->feeds[i].writers);
-    }
     mem_free(fed->feeds);
-    if (attempt_run_task(attempt, fed->task, TASK_END))
-        job_log(LOG_WARNING, "%s: %s", attempt->processor->name, fed->task->reason);
-    task_destroy(fed->task);
+    if (attempt_run_task(attempt, &fed->loop, TASK_END))
+        job_log(LOG_WARNING, "%s: %s", attempt->processor->name, fed->loop.result->reason);
+    task_loop_done(&fed->loop);
 }
 
 void attempt_close(struct attempt *attempt)
@@ -187,7 +188,6 @@ void attempt_close(struct attempt *attempt)
     transaction_disconnect(attempt);
     close_task(attempt, &attempt->own);
     close_task(attempt, &attempt->globals);
-    activity_done(&attempt->activity);
     for (size_t i = 0; i < attempt->processor->settings.store_count; i++) {
         snapshot_done(&attempt->changelogs[i].snapshot);
         out_done(&attempt->changelogs[i].batches);

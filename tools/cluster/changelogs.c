@@ -19,7 +19,7 @@ void changelogs_add(struct attempt *attempt, size_t store, struct bytes batch, i
     if (changelog->snapshot.directory && !changelog->snapshot.error)
         out_bytes(&changelog->batches, batch.data, batch.len);
     changelog->sent += count;
-    attempt->own.task->stores[store].log_next += count;
+    attempt->own.loop.request->log_next[store] += count;
 }
 
 void changelog_delivered(struct attempt_changelog *changelog, int64_t offset, int32_t count)
@@ -52,7 +52,7 @@ static void extend_snapshot(struct attempt_changelog *changelog)
 static void update_changelog(struct attempt *attempt, size_t index, int64_t log_start)
 {
     struct attempt_changelog *changelog = &attempt->changelogs[index];
-    struct task_store *store = &attempt->own.task->stores[index];
+    int64_t *log_next = &attempt->own.loop.request->log_next[index];
     struct snapshot *snapshot = &changelog->snapshot;
     if (changelog->sent)
         extend_snapshot(changelog);
@@ -64,7 +64,7 @@ static void update_changelog(struct attempt *attempt, size_t index, int64_t log_
                                        : c_strerror(-snapshot->error));
         snapshot_done(snapshot);
     }
-    store->log_next = changelog->end > store->log_next ? changelog->end : store->log_next;
+    *log_next = changelog->end > *log_next ? changelog->end : *log_next;
     changelog->first = -1;
     changelog->sent = 0;
     changelog->batches.len = 0;
@@ -74,17 +74,18 @@ static void update_changelog(struct attempt *attempt, size_t index, int64_t log_
 
 void changelogs_committed(struct attempt *attempt)
 {
-    const struct task *task = attempt->own.task;
+    const struct task *task = attempt->own.loop.task;
+    const struct task_checkpoint *committed = &task_result(task)->progress;
     rd_kafka_topic_partition_list_t *starts = rd_kafka_topic_partition_list_new(0);
     int64_t now = job_now_ns();
     bool trims = now >= clock_after_ms(attempt->trimmed_ns, TRIM_MS);
-    for (size_t i = 0; i < task->settings->store_count; i++) {
-        int64_t start = task->stores[i].log_start; /* that of the committed checkpoint */
+    for (size_t i = 0; i < committed->store_count; i++) {
+        int64_t start = committed->stores[i].log_start;
         update_changelog(attempt, i, start);
         if (!trims || start - attempt->changelogs[i].trimmed < TRIM_RECORDS)
             continue;
         const char *topic = attempt->processor->targets[task_target_changelog(task, i)];
-        rd_kafka_topic_partition_list_add(starts, topic, task->index)->offset = start;
+        rd_kafka_topic_partition_list_add(starts, topic, task_index(task))->offset = start;
         attempt->changelogs[i].trimmed = start;
         attempt->trimmed_ns = now;
     }

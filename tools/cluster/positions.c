@@ -68,14 +68,14 @@ static struct task_checkpoint_input *find_saved(
 void positions_save(
     struct attempt *attempt, struct out *to, rd_kafka_topic_partition_list_t *offsets)
 {
-    const struct task *task = attempt->own.task;
+    const struct task *task = attempt->own.loop.task;
     struct saved_task saved = { 0 };
     struct out writers = { 0 };
     CHECK(task_checkpoint_read(
               bytes_of(attempt->checkpoint.data, attempt->checkpoint.len), &saved.checkpoint) == 0);
-    saved.inputs = mem_zalloc(task->input_count, sizeof(*saved.inputs));
+    saved.inputs = mem_zalloc(saved.checkpoint.input_count, sizeof(*saved.inputs));
     saved.changelogs = mem_zalloc(saved.checkpoint.store_count, sizeof(*saved.changelogs));
-    for (size_t i = 0; i < task->input_count; i++) {
+    for (size_t i = 0; i < saved.checkpoint.input_count; i++) {
         const struct feed *feed = &attempt->own.feeds[i];
         int64_t position = saved.checkpoint.inputs[i].position;
         task_offsets_add(offsets, feed->topic, feed->partition, position);
@@ -115,10 +115,11 @@ static int add_input(struct attempt *attempt, struct fed_task *fed, const struct
     start.first_end = found ? found->first_end : feed.end_offset;
     start.stop_at = INT64_MAX;
     feed.next_offset = low; /* until set_position has checked the position */
-    feed.writers = settings->internal[input] ? mem_zalloc(1, sizeof(*feed.writers)) : NULL;
-    fed->feeds = mem_realloc(fed->feeds, (fed->task->input_count + 1) * sizeof(*fed->feeds));
-    fed->feeds[fed->task->input_count] = feed;
-    (void)task_add_input(fed->task, input, partition, (struct uuid){ { 0 } }, &start);
+    size_t index = fed->loop.request->input_count;
+    feed.writers =
+        task_loop_add_input(&fed->loop, input, partition, (struct uuid){ { 0 } }, &start);
+    fed->feeds = mem_realloc(fed->feeds, (index + 1) * sizeof(*fed->feeds));
+    fed->feeds[index] = feed;
     return 0;
 }
 
@@ -129,8 +130,10 @@ static int add_inputs(struct attempt *attempt, const struct saved_task *saved)
     int r = 0;
     for (uint16_t i = 0; r == 0 && i < settings->input_count; i++) {
         bool global = settings->processor->inputs[i]->role == MR_IN_GLOBAL;
-        if (global && !attempt->globals.task)
-            attempt->own.task->global = attempt->globals.task = task_create(settings, TASK_GLOBAL);
+        if (global && !attempt->globals.loop.task) {
+            attempt_create_task(attempt, &attempt->globals, TASK_GLOBAL);
+            task_use_global(attempt->own.loop.task, attempt->globals.loop.task);
+        }
         for (int32_t p = global ? 0 : attempt->worker->index; r == 0 && p < layout->inputs[i];
              p += global ? 1 : layout->tasks)
             r = add_input(attempt, global ? &attempt->globals : &attempt->own, saved, i, p);
@@ -141,7 +144,7 @@ static int add_inputs(struct attempt *attempt, const struct saved_task *saved)
 /* Ask for the offsets that the group has committed for the inputs. */
 static int read_offsets(struct attempt *attempt, rd_kafka_topic_partition_list_t *offsets)
 {
-    for (size_t i = 0; i < attempt->own.task->input_count; i++)
+    for (size_t i = 0; i < attempt->own.loop.request->input_count; i++)
         (void)rd_kafka_topic_partition_list_add(
             offsets, attempt->own.feeds[i].topic, attempt->own.feeds[i].partition);
     for (int64_t warn_ns = 0; offsets->cnt && !attempt_must_stop(attempt);) {
@@ -175,7 +178,7 @@ static void set_position(struct attempt *attempt, size_t index, int64_t position
             (long long)position);
     position = position > feed->next_offset ? position : feed->next_offset;
     feed->next_offset = position < feed->end_offset ? position : feed->end_offset;
-    input_reader_init(&attempt->own.task->inputs[index].reader, feed->next_offset);
+    task_seek(attempt->own.loop.task, index, feed->next_offset);
 }
 
 /* Set the positions. An offset that a tool has set for the group replaces the saved one. */
@@ -183,7 +186,7 @@ static int set_positions(struct attempt *attempt, bool is_saved, bool *ret_moved
 {
     rd_kafka_topic_partition_list_t *offsets = rd_kafka_topic_partition_list_new(0);
     int r = read_offsets(attempt, offsets);
-    for (size_t i = 0; r == 0 && i < attempt->own.task->input_count; i++) {
+    for (size_t i = 0; r == 0 && i < attempt->own.loop.request->input_count; i++) {
         const struct feed *feed = &attempt->own.feeds[i];
         const rd_kafka_topic_partition_t *offset =
             rd_kafka_topic_partition_list_find(offsets, feed->topic, feed->partition);
@@ -196,8 +199,8 @@ static int set_positions(struct attempt *attempt, bool is_saved, bool *ret_moved
         if (moved)
             job_log(LOG_INFO, "%s: the offset of %s-%d was set to %lld", attempt->processor->name,
                 feed->topic, feed->partition, (long long)offset->offset);
-        set_position(
-            attempt, i, moved ? offset->offset : attempt->own.task->inputs[i].reader.position);
+        set_position(attempt, i,
+            moved ? offset->offset : attempt->own.loop.result->progress.inputs[i].position);
         *ret_moved |= moved;
     }
     rd_kafka_topic_partition_list_destroy(offsets);
@@ -209,29 +212,25 @@ static int set_positions(struct attempt *attempt, bool is_saved, bool *ret_moved
 /* Continue with the state and the times of the writers that were saved. */
 static int apply_saved(struct attempt *attempt, struct saved_task *saved)
 {
-    struct task *task = attempt->own.task;
+    const struct task_settings *settings = &attempt->processor->settings;
+    struct task_loop *loop = &attempt->own.loop;
     saved->checkpoint.finished = false; /* it may come from a bounded run */
     saved->checkpoint.finish_at = TASK_NO_TIME;
-    if (task_apply_checkpoint(task, &saved->checkpoint))
+    if (task_apply_checkpoint(loop->task, &saved->checkpoint))
         return attempt_fail(attempt, -EIO, "%s (on a cluster: delete the topic %s and the group)",
-            task->reason, attempt->processor->checkpoints);
-    for (size_t i = 0; i < task->settings->store_count; i++) {
-        struct task_store *store = &task->stores[i];
-        store->log_start = -1; /* see restore_stores */
-        for (size_t j = 0; j < saved->checkpoint.store_count; j++) {
-            if (bytes_equal_text(saved->checkpoint.stores[j].name, store->spec->decl->name)) {
-                store->changelog = saved->checkpoint.stores[j].changelog;
-                store->log_start = saved->checkpoint.stores[j].log_start;
-            }
-        }
-        if (uuid_zero(store->changelog))
-            CHECK(getrandom(store->changelog.b, sizeof(store->changelog.b), 0) > 0);
+            loop->result->reason, attempt->processor->checkpoints);
+    for (size_t i = 0; i < settings->store_count; i++) {
+        const struct task_checkpoint_store *store =
+            task_checkpoint_find_store(&saved->checkpoint, settings->stores[i].decl->name);
+        struct uuid id = store ? store->changelog : (struct uuid){ { 0 } };
+        if (uuid_zero(id))
+            CHECK(getrandom(id.b, sizeof(id.b), 0) > 0);
+        task_set_changelog(loop->task, i, id, store ? store->log_start : 0);
+        attempt->changelogs[i].is_new = !store || store->log_start < 0;
     }
-    activity_init(&attempt->activity, task);
-    bool same_inputs = saved->checkpoint.input_count == task->input_count;
-    for (size_t i = 0; i < task->input_count; i++) {
-        struct writers *writers = attempt->activity.inputs[i].writers =
-            attempt->own.feeds[i].writers;
+    bool same_inputs = saved->checkpoint.input_count == loop->request->input_count;
+    for (size_t i = 0; i < loop->request->input_count; i++) {
+        struct writers *writers = loop->inputs[i].writers;
         if (writers && same_inputs)
             same_inputs = writers_restore(writers, &saved->writers);
     }
@@ -243,10 +242,11 @@ int positions_load(struct attempt *attempt)
     const struct job_processor *processor = attempt->processor;
     struct saved_task saved = { .checkpoint = task_checkpoint_new() };
     struct out value = { 0 };
-    struct task *task = attempt->own.task =
-        task_create(&processor->settings, attempt->worker->index);
-    task_use_stage(task, &attempt->worker->stage);
-    memcpy(task->targets, processor->layout.targets, task->target_count * sizeof(*task->targets));
+    struct task_loop *loop = &attempt->own.loop;
+    attempt_create_task(attempt, &attempt->own, attempt->worker->index);
+    task_use_stage(loop->task, &attempt->worker->stage);
+    memcpy(loop->request->targets, processor->layout.targets,
+        loop->request->target_count * sizeof(*loop->request->targets));
     int r = read_saved(attempt, &value);
     int damage = r == 0 && value.len ? saved_task_read(bytes_of(value.data, value.len), &saved) : 0;
     if (damage)

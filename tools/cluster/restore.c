@@ -34,10 +34,9 @@ struct restoring {
 
 static int restore_chunk(struct restoring *restoring, struct buffer *chunk, int64_t end)
 {
-    struct task *task = restoring->attempt->own.task;
-    input_reader_add_chunk(&task->stores[restoring->store].changelog_reader, chunk, end,
-        (struct aborted_batches){ 0 });
-    return attempt_run_task(restoring->attempt, task, TASK_RESTORE);
+    struct task_loop *loop = &restoring->attempt->own.loop;
+    task_add_changelog_chunk(loop->task, restoring->store, (struct task_chunk){ chunk, end });
+    return attempt_run_task(restoring->attempt, loop, TASK_RESTORE);
 }
 
 static void restore_local(void *context, struct bytes batches, int64_t end)
@@ -62,10 +61,11 @@ static int restore_fetched(void *context, struct buffer *chunk, int64_t end)
 static int64_t open_snapshot(struct restoring *restoring, const struct feed *feed)
 {
     struct attempt *attempt = restoring->attempt;
-    const struct task_store *store = &attempt->own.task->stores[restoring->store];
+    const struct task_checkpoint_store *store =
+        &attempt->own.loop.result->progress.stores[restoring->store];
     const struct snapshot_range range = { store->changelog, store->log_start, feed->end_offset };
     const char *state_dir = attempt->processor->job->options->state_dir;
-    if (!state_dir || store->spec->global)
+    if (!state_dir || attempt->processor->settings.stores[restoring->store].global)
         return range.start;
     char *directory = mem_printf("%s/%s-%d", state_dir, feed->topic, feed->partition);
     int64_t offset = snapshot_open(&attempt->changelogs[restoring->store].snapshot, directory,
@@ -74,29 +74,30 @@ static int64_t open_snapshot(struct restoring *restoring, const struct feed *fee
     return offset;
 }
 
-/* Restore a store. If the saved task lacks it (log_start is -1), it starts empty, at the end of its
+/* Restore a store. If the saved task lacks it, it starts empty, at the end of its
  * changelog. */
 static int restore_store(struct restoring *restoring)
 {
     struct attempt *attempt = restoring->attempt;
-    struct task *task = attempt->own.task;
-    struct task_store *store = &task->stores[restoring->store];
+    struct task *task = attempt->own.loop.task;
+    const struct task_checkpoint_store *store =
+        &task_result(task)->progress.stores[restoring->store];
     struct attempt_changelog *changelog = &attempt->changelogs[restoring->store];
     struct feed feed = { attempt->processor->targets[task_target_changelog(task, restoring->store)],
-        task->index };
+        task_index(task) };
     int r =
         attempt_range(attempt, feed.topic, feed.partition, &changelog->trimmed, &feed.end_offset);
     if (r)
         return r;
-    if (store->log_start < 0)
-        store->log_begin = store->log_start = store->changelog_reader.position = feed.end_offset;
+    if (changelog->is_new)
+        task_set_changelog(task, restoring->store, store->changelog, feed.end_offset);
     if (store->log_start < changelog->trimmed || store->log_start > feed.end_offset)
         return attempt_fail(attempt, -EIO,
             "its state begins at offset %lld of %s-%d, which has the offsets %lld to %lld; records "
             "of this topic must not be deleted",
             (long long)store->log_start, feed.topic, feed.partition, (long long)changelog->trimmed,
             (long long)feed.end_offset);
-    store->log_next = feed.end_offset;
+    task_request(task)->log_next[restoring->store] = feed.end_offset;
     changelog->first = -1;
     feed.next_offset = open_snapshot(restoring, &feed);
     return restoring->status ? restoring->status
@@ -112,9 +113,10 @@ int restore_stores(struct attempt *attempt)
         r = restore_store(&restoring);
     if (r)
         return r;
-    task_encode_checkpoint(attempt->own.task, &attempt->checkpoint);
+    const struct task_checkpoint *progress = &attempt->own.loop.result->progress;
+    task_checkpoint_write(progress, &attempt->checkpoint);
     (void)pthread_mutex_lock(&worker->lock);
-    worker->figures.counters = attempt->own.task->counters;
+    worker->figures.counters = progress->counters;
     worker->figures.restored_local_bytes += restoring.local_bytes;
     worker->figures.restored_cluster_bytes += restoring.cluster_bytes;
     (void)pthread_mutex_unlock(&worker->lock);

@@ -13,46 +13,36 @@ enum {
     COMMIT_MS = 100,       /* unless commit.interval.ms is set; as in Kafka Streams */
     INPUT_BYTES = 4 << 20, /* the chunks of all inputs */
     INPUT_BYTES_MAX = 1 << 20,
-    RETRY_MS = 100,
-    RETRY_MAX_MS = 30000,
 };
 
 /* ---- inputs ---------------------------------------------------------------------------------- */
 
 static int fill_input(struct attempt *attempt, struct fed_task *fed, size_t index)
 {
-    struct task_input *input = &fed->task->inputs[index];
+    struct task_loop *loop = &fed->loop;
     struct feed *feed = &fed->feeds[index];
-    size_t room = (size_t)int64_min(INPUT_BYTES / (int64_t)fed->task->input_count, INPUT_BYTES_MAX);
-    /* The task may need the first record of a second chunk to confirm a timestamp. */
-    while (input->reader.bytes_held < room || input->reader.chunks_held < 2) {
-        struct buffer *chunk;
-        int64_t end;
-        int r = attempt_read(attempt, feed, &chunk, &end);
+    size_t room =
+        (size_t)int64_min(INPUT_BYTES / (int64_t)loop->request->input_count, INPUT_BYTES_MAX);
+    while (task_loop_has_room(loop, index, room)) {
+        struct task_chunk chunk = { 0 };
+        int r = attempt_read(attempt, feed, &chunk.buffer, &chunk.end_offset);
         if (r)
             return r;
-        if (!chunk)
+        if (!chunk.buffer)
             break;
-        input_reader_add_chunk(&input->reader, chunk, end, (struct aborted_batches){ 0 });
-        fed->step_needed = true;
+        task_loop_add_chunk(loop, index, chunk);
     }
-    if (!input->reader.chunks_held && feed->next_offset > input->reader.position) {
-        input->skip_to = feed->next_offset; /* so that the group has no lag after a marker */
-        fed->step_needed = true;
-    }
-    bool stored = !feed->at_end || attempt->unreachable;
-    fed->step_needed |= input->stored && !stored; /* other inputs may have waited for it */
-    input->stored = stored;
-    if (feed->writers)
-        writers_pass(
-            feed->writers, input->reader.chunks_held ? input->reader.position : feed->next_offset);
+    struct input_reading reading = { feed->next_offset,
+        .stored = !feed->at_end || attempt->unreachable };
+    if (task_loop_update_input(loop, index, reading))
+        loop->step_needed = true; /* so that the group has no lag after a marker */
     return 0;
 }
 
 static int fill_inputs(struct attempt *attempt, struct fed_task *fed)
 {
     int r = 0;
-    for (size_t i = 0; r == 0 && i < fed->task->input_count; i++)
+    for (size_t i = 0; r == 0 && i < fed->loop.request->input_count; i++)
         r = fill_input(attempt, fed, i);
     return r;
 }
@@ -60,9 +50,8 @@ static int fill_inputs(struct attempt *attempt, struct fed_task *fed)
 static int start_feeds(struct attempt *attempt, struct fed_task *fed)
 {
     int r = 0;
-    for (size_t i = 0; r == 0 && fed->task && i < fed->task->input_count; i++)
+    for (size_t i = 0; r == 0 && fed->loop.task && i < fed->loop.request->input_count; i++)
         r = attempt_start_feed(attempt, &fed->feeds[i]);
-    fed->step_needed = true;
     return r;
 }
 
@@ -78,7 +67,7 @@ static void check_cluster(struct attempt *attempt)
         return;
     *session->connection_error = '\0';
     attempt->unreachable = false;
-    for (size_t i = 0; i < attempt->own.task->input_count && !attempt->unreachable; i++) {
+    for (size_t i = 0; i < attempt->own.loop.request->input_count && !attempt->unreachable; i++) {
         struct feed *feed = &attempt->own.feeds[i];
         int64_t low, high;
         attempt->unreachable = rd_kafka_query_watermark_offsets(
@@ -87,99 +76,76 @@ static void check_cluster(struct attempt *attempt)
     }
 }
 
-/* Apply the changes of the global tables. *ret_ready: they have all that they had at the start. */
-static int update_globals(struct attempt *attempt, bool *ret_ready)
-{
-    struct fed_task *globals = &attempt->globals;
-    *ret_ready = true;
-    if (!globals->task)
-        return 0;
-    int r = fill_inputs(attempt, globals);
-    if (r == 0 && globals->step_needed) {
-        r = attempt_run_task(attempt, globals->task, TASK_STEP);
-        globals->step_needed = globals->task->more || globals->task->status == TASK_SEALED;
-    }
-    for (size_t i = 0; i < globals->task->input_count; i++)
-        *ret_ready &=
-            globals->task->inputs[i].reader.position >= globals->task->inputs[i].first_end;
-    return r;
-}
-
 /* ---- steps ----------------------------------------------------------------------------------- */
 
 /* Update the time of the task. Returns when it changes next. The clock of the activity stops while
  * records can have arrived unnoticed, as during a slow commit: that time is no silence. */
 static int64_t update_time(struct attempt *attempt, int64_t now)
 {
-    const struct task *task = attempt->own.task;
+    struct task_loop *loop = &attempt->own.loop;
     int64_t wall_ms = job_wall_ms();
     int64_t known_ns = int64_min(now, fetcher_known_until(&attempt->feeds.fetcher));
     if (known_ns > attempt->activity_ns)
         attempt->activity_ns = known_ns;
     int64_t lag_ns = now - attempt->activity_ns;
-    for (size_t i = 0; i < task->input_count; i++)
-        attempt->activity.inputs[i].consumed =
-            !task->inputs[i].stored && !task->inputs[i].reader.chunks_held;
-    struct activity_change timer = activity_wall_timer(task, now, wall_ms);
-    struct activity_change change = activity_update(
-        &attempt->activity, attempt->activity_ns, wall_ms - lag_ns / CLOCK_NS_PER_MS);
-    attempt->own.step_needed |= timer.step_needed || change.step_needed;
-    return lag_ns ? timer.next_ns : int64_min(timer.next_ns, change.next_ns);
+    int64_t timer_ns = activity_wall_timer(loop, now, wall_ms);
+    int64_t next_ns =
+        activity_update(loop, attempt->activity_ns, wall_ms - lag_ns / CLOCK_NS_PER_MS);
+    return lag_ns ? timer_ns : int64_min(timer_ns, next_ns);
 }
 
-static int run_step(struct attempt *attempt, int64_t now)
+static int run_step(struct attempt *attempt, struct task_loop *loop)
 {
-    struct task *task = attempt->own.task;
-    int r = attempt_run_task(attempt, task, TASK_STEP);
-    attempt->own.step_needed = task->more || task->status == TASK_RETRY;
-    if (task->status != TASK_RETRY) {
-        attempt->retry_ms = 0;
-        return r == 0 && task->status == TASK_SEALED ? transaction_add_write_batch(attempt) : r;
-    }
-    attempt->retry_ms =
-        int64_min(attempt->retry_ms ? 2 * attempt->retry_ms : RETRY_MS, RETRY_MAX_MS);
-    attempt->not_before_ns = clock_after_ms(now, attempt->retry_ms);
-    job_log(LOG_WARNING, "%s: %s; retrying in %lld ms", attempt->processor->name, task->reason,
-        (long long)attempt->retry_ms);
+    task_loop_begin_step(loop, job_wall_ms());
+    int r = attempt_run_task(attempt, loop, TASK_STEP);
+    if (task_loop_end_step(loop, job_now_ns()) != TASK_SEALED)
+        return r;
+    if (loop == &attempt->own.loop)
+        return transaction_add_write_batch(attempt);
+    loop->step_needed = true; /* global tables are not committed: look for more records at once */
     return 0;
+}
+
+/* Apply the changes of the global tables. *ret_ready: they have all that they had at the start. */
+static int update_globals(struct attempt *attempt, bool *ret_ready)
+{
+    struct task_loop *loop = &attempt->globals.loop;
+    *ret_ready = true;
+    if (!loop->task)
+        return 0;
+    int r = fill_inputs(attempt, &attempt->globals);
+    if (r == 0 && loop->step_needed)
+        r = run_step(attempt, loop);
+    *ret_ready = task_loop_has_read_tables(loop);
+    return r;
 }
 
 /* ---- commits --------------------------------------------------------------------------------- */
 
-/* Return whether the readers of the task's internal topics need a new statement. */
+/* Return whether the readers of the task's internal topics need a new watermark message. */
 static bool find_statement(const struct attempt *attempt, struct writer_statement *ret)
 {
     if (!activity_has_readers(&attempt->processor->settings))
         return false;
     *ret =
-        activity_statement(&attempt->activity, false, attempt->stated.time, attempt->activity_ns);
+        activity_statement(&attempt->own.loop, false, attempt->stated.time, attempt->activity_ns);
     ret->task_count = attempt->processor->layout.tasks;
     return !attempt->stated.task_count || ret->idle != attempt->stated.idle ||
            (!ret->idle && ret->time != attempt->stated.time);
 }
 
-/* Return whether a store is being converted. All of this is one transaction, because compaction
- * could remove old rows after a commit. */
-static bool converts(const struct task *task)
-{
-    bool found = false;
-    for (size_t i = 0; i < task->settings->store_count; i++)
-        found |= task->stores[i].migration && !task->stores[i].migration->cursor.done;
-    return found;
-}
-
 static void publish_figures(struct attempt *attempt, bool committed)
 {
-    const struct task *task = attempt->own.task;
+    const struct task_loop *loop = &attempt->own.loop;
     struct worker_figures *figures = &attempt->worker->figures;
     int64_t lag = 0;
-    for (size_t i = 0; i < task->input_count; i++) {
-        int64_t left = attempt->own.feeds[i].end_offset - task->inputs[i].reader.position;
+    for (size_t i = 0; i < loop->request->input_count; i++) {
+        int64_t left = attempt->own.feeds[i].end_offset - loop->result->progress.inputs[i].position;
         lag += left > 0 ? left : 0;
     }
     (void)pthread_mutex_lock(&attempt->worker->lock);
     figures->lag = lag;
-    figures->counters = task->counters;
+    figures->counters = loop->result->progress.counters;
     figures->commits += committed;
     (void)pthread_mutex_unlock(&attempt->worker->lock);
 }
@@ -189,7 +155,8 @@ static int commit(struct attempt *attempt, int64_t now)
 {
     struct writer_statement statement;
     int r = 0;
-    if (converts(attempt->own.task))
+    /* A conversion is one transaction, because compaction could remove old rows after a commit. */
+    if (task_is_converting(attempt->own.loop.task))
         return 0;
     if (find_statement(attempt, &statement)) {
         r = transaction_add_statement(attempt, &statement);
@@ -208,10 +175,10 @@ static int commit(struct attempt *attempt, int64_t now)
 /* Return when the next commit is due. */
 static int64_t commit_time(const struct attempt *attempt, bool works)
 {
-    const struct task *task = attempt->own.task;
+    const struct task_loop *loop = &attempt->own.loop;
     int64_t ms = attempt->processor->settings.commit_interval_ms;
-    for (size_t i = 0; i < task->input_count; i++)
-        works |= task->inputs[i].stored;
+    for (size_t i = 0; i < loop->request->input_count; i++)
+        works |= loop->request->inputs[i].stored;
     return clock_after_ms(
         works && attempt->in_transaction ? attempt->began_ns : attempt->committed_ns,
         ms ? ms : COMMIT_MS);
@@ -224,7 +191,7 @@ static int take_turn(struct attempt *attempt, int64_t *ret_wait_ns)
     check_cluster(attempt);
     (void)fetcher_receive(&attempt->feeds.fetcher, -1, 0);
     int r = update_globals(attempt, &ready);
-    *ret_wait_ns = attempt->globals.task && attempt->globals.step_needed ? 0 : INT64_MAX;
+    *ret_wait_ns = attempt->globals.loop.step_needed ? 0 : INT64_MAX;
     if (r == 0 && ready)
         r = fill_inputs(attempt, &attempt->own);
     if (r == 0) /* the brokers work on these requests during the step */
@@ -232,14 +199,14 @@ static int take_turn(struct attempt *attempt, int64_t *ret_wait_ns)
     if (r || !ready)
         return r;
     int64_t now = job_now_ns(), next_ns = update_time(attempt, now);
-    bool works = attempt->own.step_needed && now >= attempt->not_before_ns;
+    bool works = task_loop_step_is_due(&attempt->own.loop, now);
     int64_t commit_ns = commit_time(attempt, works);
     if (now >= commit_ns && (attempt->in_transaction || !works))
         r = commit(attempt, now);
     else if (now < commit_ns)
         next_ns = int64_min(next_ns, commit_ns);
     if (r == 0 && works)
-        r = run_step(attempt, now);
+        r = run_step(attempt, &attempt->own.loop);
     *ret_wait_ns = works ? 0 : int64_min(*ret_wait_ns, next_ns);
     return r;
 }

@@ -41,10 +41,10 @@ static int send_records(struct attempt *attempt, size_t target, int32_t partitio
 
 static int send_batch(struct attempt *attempt, const struct sealed_batch *sealed)
 {
-    const struct task *task = attempt->own.task;
-    struct bytes bytes = bytes_of(task->sealed.data + sealed->at, sealed->len);
-    size_t store = sealed->target - task->settings->output_count; /* of an output: very large */
-    bool is_changelog = store < task->settings->store_count;
+    const struct task_settings *settings = &attempt->processor->settings;
+    struct bytes bytes = bytes_of(attempt->own.loop.result->sealed.data + sealed->at, sealed->len);
+    size_t store = sealed->target - settings->output_count; /* of an output: very large */
+    bool is_changelog = store < settings->store_count;
     struct batch_view batch;
     CHECK(batch_parse(bytes, &batch) == BATCH_OK);
     int r = send_records(attempt, sealed->target, sealed->partition, &batch,
@@ -56,18 +56,18 @@ static int send_batch(struct attempt *attempt, const struct sealed_batch *sealed
 
 int transaction_add_write_batch(struct attempt *attempt)
 {
-    const struct task *task = attempt->own.task;
+    const struct task_result *result = attempt->own.loop.result;
     int r = transaction_begin(attempt);
-    for (size_t i = 0; r == 0 && i < task->batch_count; i++)
-        r = send_batch(attempt, &task->batches[i]);
+    for (size_t i = 0; r == 0 && i < result->batch_count; i++)
+        r = send_batch(attempt, &result->batches[i]);
     attempt->checkpoint.len = 0;
-    out_bytes(&attempt->checkpoint, task->checkpoint.data, task->checkpoint.len);
+    out_bytes(&attempt->checkpoint, result->checkpoint.data, result->checkpoint.len);
     return r;
 }
 
 int transaction_add_statement(struct attempt *attempt, const struct writer_statement *statement)
 {
-    const struct task *task = attempt->own.task;
+    const struct task_settings *settings = &attempt->processor->settings;
     struct out batch = { 0 }, headers = { 0 };
     writer_statement_write(statement, job_wall_ms(), &batch);
     record_header_add(
@@ -76,9 +76,10 @@ int transaction_add_statement(struct attempt *attempt, const struct writer_state
         .headers = bytes_of(headers.data, headers.len),
         .header_count = 1 };
     int r = transaction_begin(attempt);
-    for (size_t i = 0; i < task->settings->output_count; i++) {
-        bool internal = settings_output_is_internal(task->settings, i);
-        for (int32_t p = 0; r == 0 && internal && p < task->targets[i].partitions; p++)
+    for (size_t i = 0; i < settings->output_count; i++) {
+        bool internal = settings_output_is_internal(settings, i);
+        for (int32_t p = 0;
+             r == 0 && internal && p < attempt->own.loop.request->targets[i].partitions; p++)
             r = attempt->producer_table->send(attempt, i, p, &record, NULL);
     }
     out_done(&batch);

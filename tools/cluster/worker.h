@@ -82,9 +82,8 @@ const char *worker_hangs(struct worker *worker, int64_t passed_ms);
 
 /* A task, and a feed for each of its inputs. */
 struct fed_task {
-    struct task *task;
+    struct task_loop loop;
     struct feed *feeds;
-    bool step_needed;
 };
 
 struct attempt_changelog {
@@ -93,6 +92,7 @@ struct attempt_changelog {
     int64_t sent;       /* records of the open transaction */
     int64_t first, end; /* their offsets, as acknowledged; first -1: there is none yet */
     int64_t trimmed;    /* the cluster has no records before this offset */
+    bool is_new;        /* the saved task lacks the store */
 };
 
 struct attempt {
@@ -104,9 +104,8 @@ struct attempt {
     struct own_producer *own_producer;
     struct feeds feeds;
     size_t queue_bytes;
-    struct fed_task own, globals; /* globals.task NULL: there are no global tables */
-    struct activity activity;
-    int64_t activity_ns;                  /* its clock: see update_time */
+    struct fed_task own, globals;         /* globals.loop.task NULL: there are no global tables */
+    int64_t activity_ns;                  /* the clock for activity.h: see update_time */
     struct attempt_changelog *changelogs; /* in the order of the stores */
     rd_kafka_topic_t **targets;           /* then the topic of the saved task */
     struct out checkpoint;                /* of the last write batch */
@@ -115,8 +114,7 @@ struct attempt {
     rd_kafka_resp_err_t delivery_error; /* the first one that is permanent */
     const char *delivery_topic;
     struct writer_statement stated; /* task_count 0: there was none */
-    int64_t retry_ms, not_before_ns;
-    bool unreachable; /* the cluster has not answered the last question */
+    bool unreachable;               /* the cluster has not answered the last question */
 };
 
 /* attempt_log.c: set the reason, and return `status`. */
@@ -146,8 +144,10 @@ int attempt_range(struct attempt *attempt, const char *topic, int32_t partition,
 int attempt_start_feed(struct attempt *attempt, struct feed *feed) MUST_CHECK;
 int attempt_read(
     struct attempt *attempt, struct feed *feed, struct buffer **ret, int64_t *ret_end) MUST_CHECK;
+/* Create the task of the attempt, or with TASK_GLOBAL the one for its global tables. */
+void attempt_create_task(struct attempt *attempt, struct fed_task *fed, int32_t index);
 /* Run a job of a task, and log its lines. A TASK_RETRY is no failure. */
-int attempt_run_task(struct attempt *attempt, struct task *task, enum task_job job) MUST_CHECK;
+int attempt_run_task(struct attempt *attempt, struct task_loop *loop, enum task_job job) MUST_CHECK;
 /* Connect, fence the last owner, and restore the task. Call attempt_close in any case. */
 int attempt_open(struct attempt *attempt, struct worker *worker) MUST_CHECK;
 void attempt_close(struct attempt *attempt);

@@ -5,6 +5,7 @@
 
 #include <errno.h>
 
+#include "processors/state/store.h"
 #include "protocol/base/mem.h"
 
 void rows_init(struct rows *rows, const struct processor *processor, int32_t from, int32_t to,
@@ -13,6 +14,7 @@ void rows_init(struct rows *rows, const struct processor *processor, int32_t fro
     *rows =
         (struct rows){ .processor = processor, .from = from, .to = to, .next = -1, .ready = ready };
     rows->task = task_create(&processor->settings, 0);
+    compressor_init(&rows->compressor);
     outputs_init(&rows->outputs, TASK_BATCH_MAX, &rows->undo_log);
 }
 
@@ -38,6 +40,7 @@ void rows_done(struct rows *rows)
         log_read_cancel(&rows->read);
     close_chunk(rows);
     rows_reset(rows);
+    compressor_done(&rows->compressor);
     outputs_done(&rows->outputs);
     undo_log_done(&rows->undo_log);
     out_done(&rows->sealed);
@@ -61,11 +64,9 @@ static uint64_t row_home(
     uint64_t home = part->store == ROWS_INPUT ? HOME_ROW_KEY : home_of_record(record);
     if (home != HOME_ROW_KEY)
         return home;
-    struct bytes key = record->key;
-    if (part->store != ROWS_INPUT) {
-        const struct store_ops *ops = rows->task->stores[part->store].rows->ops;
-        key = ops->own_key ? ops->own_key(key) : key;
-    }
+    struct bytes key = part->store == ROWS_INPUT
+                           ? record->key
+                           : task_row_key(rows->task, part->store, record->key);
     return key.data ? home_hash(key) : HOME_NONE;
 }
 
@@ -178,7 +179,7 @@ static bool each_record(struct rows *rows, int *ret_status,
     most = most < TASK_WRITE_BATCH_BYTES ? most : TASK_WRITE_BATCH_BYTES;
     while (rows->outputs.bytes < most) {
         enum input_reader_outcome outcome =
-            input_reader_peek(&rows->reader, &rows->task->compressor, false);
+            input_reader_peek(&rows->reader, &rows->compressor, false);
         if (outcome != INPUT_READER_RECORD) {
             *ret_status = outcome == INPUT_READER_EMPTY ? 0 : -EBADMSG;
             return false;

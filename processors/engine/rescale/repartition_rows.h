@@ -27,7 +27,8 @@ struct rows_part {
 struct rows {
     const struct processor *processor;
     int32_t from, to;  /* number of tasks, before and after the move */
-    struct task *task; /* only for the operations of its stores */
+    struct task *task; /* only for task_row_key */
+    struct compressor compressor;
     struct rows_part *parts;
     size_t part_count, part_capacity;
     size_t part;  /* the part that is being read */

@@ -114,11 +114,11 @@ static bool can_move(const struct processor *processor)
 static bool has_reached_marks(const struct runner *runner)
 {
     if (runner->state != RUNNER_RUNNING || runner->job_running || runner->commit != COMMIT_IDLE ||
-        runner->step_needed)
+        runner->loop.step_needed)
         return false;
     for (size_t i = 0; i < runner->input_count; i++) {
         if (runner->inputs[i].chunk_count ||
-            runner->task->inputs[i].reader.position < runner->inputs[i].stop_at)
+            runner->loop.result->progress.inputs[i].position < runner->inputs[i].stop_at)
             return false;
     }
     return true;
@@ -135,11 +135,11 @@ static bool have_reached_marks(
         const struct runner *runner = processor->runners[i];
         if (!has_reached_marks(runner))
             return false;
-        if (runner->task->watermark > *ret_watermark)
-            *ret_watermark = runner->task->watermark;
+        if (runner->loop.result->progress.watermark > *ret_watermark)
+            *ret_watermark = runner->loop.result->progress.watermark;
     }
     for (size_t i = 0; i < processor->runner_count; i++)
-        *ret_aligned &= processor->runners[i]->task->next_due > *ret_watermark;
+        *ret_aligned &= processor->runners[i]->loop.result->next_due > *ret_watermark;
     return true;
 }
 
@@ -161,19 +161,20 @@ static bool is_converting(const struct processor *processor)
 bool rescale_align(struct runner *runner)
 {
     const struct rescale *rescale = runner->processor->rescale;
-    struct task *task = runner->task;
+    struct task_request *request = runner->loop.request;
+    const struct task_result *result = runner->loop.result;
     if (!rescale || rescale->align_to == TASK_NO_TIME || runner->index == TASK_GLOBAL)
         return false;
-    for (size_t i = 0; i < task->input_count; i++) {
+    for (size_t i = 0; i < request->input_count; i++) {
         if (runner->inputs[i].chunk_count ||
-            task->inputs[i].reader.position < runner->inputs[i].stop_at)
+            result->progress.inputs[i].position < runner->inputs[i].stop_at)
             return false; /* the runner has started again */
     }
-    for (size_t i = 0; i < task->input_count; i++)
-        task->inputs[i].active = false;
-    task->advance_to = rescale->align_to;
-    if (task->next_due <= rescale->align_to && task->watermark < rescale->align_to)
-        runner->step_needed = true;
+    for (size_t i = 0; i < request->input_count; i++)
+        request->inputs[i].active = false;
+    request->advance_to = rescale->align_to;
+    if (result->next_due <= rescale->align_to && result->progress.watermark < rescale->align_to)
+        runner->loop.step_needed = true;
     return true;
 }
 

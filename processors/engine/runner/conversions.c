@@ -46,14 +46,12 @@ void conversions_restore(struct storage *storage)
 
 void conversions_begin(struct runner *runner)
 {
-    runner->converts = false;
-    for (size_t i = 0; i < runner->processor->settings.store_count; i++)
-        runner->converts |= runner->task->stores[i].migration != NULL;
+    runner->converts = task_is_converting(runner->loop.task);
 }
 
 void conversions_committing(struct runner *runner)
 {
-    const struct out *checkpoint = &runner->task->checkpoint;
+    const struct out *checkpoint = &runner->loop.result->checkpoint;
     if (runner->converts)
         runner->converted = !update_logs(runner->owner->storage,
             bytes_of(checkpoint->data, checkpoint->len), runner->index, false);

@@ -32,7 +32,7 @@ void globals_start(struct processor *processor)
 
 static struct processor_worker *worker_of(const struct runner *runner)
 {
-    return processor_worker(runner->processor, runner->task);
+    return processor_worker(runner->processor, runner->loop.task);
 }
 
 bool globals_delay(struct runner *runner)
@@ -42,19 +42,8 @@ bool globals_delay(struct runner *runner)
         return false;
     if (globals->state == RUNNER_FAILED)
         runner_fail(runner, "%s", globals->reason);
-    globals->step_needed = true;
+    globals->loop.step_needed = true;
     runner_continue(globals);
-    return true;
-}
-
-/* Return whether the task has read all that the topics had when it began. */
-static bool has_read_all(const struct runner *globals)
-{
-    for (size_t i = 0; i < globals->input_count; i++) {
-        const struct task_input *input = &globals->task->inputs[i];
-        if (input->reader.position < input->first_end)
-            return false;
-    }
     return true;
 }
 
@@ -66,16 +55,14 @@ static void start_waiting(const struct runner *globals)
         struct runner *runner = processor->runners[i];
         if (runner->state != RUNNER_STARTING || worker_of(runner)->globals != globals)
             continue;
-        runner->task->global = globals->task;
+        task_use_global(runner->loop.task, globals->loop.task);
         runner_start_restore(runner);
     }
 }
 
 void globals_step_done(struct runner *globals)
 {
-    if (globals->task->more)
-        globals->step_needed = true;
-    if (has_read_all(globals))
+    if (task_loop_has_read_tables(&globals->loop))
         start_waiting(globals);
     runner_continue(globals);
 }

@@ -36,7 +36,7 @@ bool runner_submit_query(struct runner *runner)
         .rows_max = query->rows_max ? query->rows_max - query->count : 0,
         .rows = runner->query.rows,
     };
-    runner->task->query = &runner->query;
+    runner->loop.request->query = &runner->query;
     runner_submit(runner, TASK_QUERY);
     return true;
 }
@@ -74,7 +74,7 @@ void runner_query_done(struct runner *runner)
 {
     struct processors_query *query =
         list_entry(list_first(&runner->queries), struct processors_query, link);
-    if (runner->task->status == TASK_LOST) {
+    if (runner->loop.result->status == TASK_LOST) {
         runner_lost(runner); /* the query is repeated after the restart */
     } else {
         list_remove(&query->link);

@@ -1,6 +1,6 @@
 /*
  * Runs one task on the loop's thread: reads its inputs, submits its steps to the worker, and
- * commits its write batches. See runner_state.h and task.h.
+ * commits its write batches. See runner_state.h and loop/task_loop.h.
  *
  * When nothing fails
  *  - Restore: read the changelogs from the offsets in the checkpoint to their ends, and let the
@@ -12,7 +12,7 @@
  *  - Commit: one log_commit writes the outputs, the changelog records and the checkpoint of a step.
  *    The next step may run before this commit is durable, but its write batch waits until then. So
  *    at most one write batch is in flight, and write batches grow with the load.
- *  - Finish: a bounded run reads each input only up to a fixed offset. Then steps with task->finish
+ *  - Finish: a bounded run reads each input only up to a fixed offset. Then steps with `finish`
  *    close all windows, until the task has finished and its last write batch is durable.
  *
  * When something fails
@@ -31,8 +31,7 @@
  * write batch of that step, and then lets the worker destroy the plugin's instance.
  *
  * The loop and the worker never use the task at the same time: check job_running before using it.
- * The only exceptions are the fields bytes_held and chunks_held of the input readers, which only
- * the loop changes.
+ * task.h names the exceptions.
  */
 #include <errno.h>
 #include <stdarg.h>
@@ -56,7 +55,7 @@ int64_t runner_now_ns(const struct runner *runner)
 
 void runner_set_timer(struct runner *runner, int64_t at_ns)
 {
-    if (timer_is_set(&runner->timer) && runner->timer_at_ns <= at_ns)
+    if (at_ns == INT64_MAX || (timer_is_set(&runner->timer) && runner->timer_at_ns <= at_ns))
         return;
     runner->timer_at_ns = at_ns;
     timer_set(runner->owner->platform->timers, &runner->timer, at_ns);
@@ -102,7 +101,7 @@ void runner_fail(struct runner *runner, const char *format, ...)
 static void runner_job_run(struct work_job *job)
 {
     struct runner *runner = container_of(job, struct runner, job);
-    processor_run_task(runner->processor, runner->task, runner->job_kind);
+    processor_run_task(runner->processor, runner->loop.task, runner->job_kind);
 }
 
 void runner_submit(struct runner *runner, enum task_job kind)
@@ -112,66 +111,39 @@ void runner_submit(struct runner *runner, enum task_job kind)
     runner->job_running = true;
     runner_check(runner);
     watch_begin(runner->owner, &runner->watch);
-    work_submit(processor_worker(runner->processor, runner->task)->thread, &runner->job);
-}
-
-static void runner_log_lines(struct runner *runner)
-{
-    static const enum log_level levels[] = { LOG_ERROR, LOG_WARNING, LOG_INFO, LOG_DEBUG };
-    const struct task *task = runner->task;
-    for (size_t i = 0; i < task->line_count; i++) {
-        int level = task->lines[i].level;
-        platform_log(runner->owner->platform, level >= 0 && level <= 3 ? levels[level] : LOG_INFO,
-            "processor '%s': %s", runner->processor->name, task->lines[i].text);
-    }
-    if (task->lines_lost)
-        platform_log(runner->owner->platform, LOG_WARNING,
-            "processor '%s' logged %llu more lines, which are dropped", runner->processor->name,
-            (unsigned long long)task->lines_lost);
+    work_submit(processor_worker(runner->processor, runner->loop.task)->thread, &runner->job);
 }
 
 static void runner_copy_metrics(struct runner *runner)
 {
-    const struct task *task = runner->task;
-    runner->metric_count = task->metric_count;
-    for (size_t i = 0; i < task->metric_count; i++)
+    const struct task_result *result = runner->loop.result;
+    runner->metric_count = result->metric_count;
+    for (size_t i = 0; i < result->metric_count; i++)
         runner->metrics[i] =
-            (struct processors_metric){ task->metrics[i].name, task->metrics[i].value };
-}
-
-static void runner_retry_later(struct runner *runner)
-{
-    int64_t *ms = &runner->retry_ms;
-    *ms = *ms ? *ms * 2 : RUNNER_RETRY_MS;
-    *ms = *ms < RUNNER_RETRY_MAX_MS ? *ms : RUNNER_RETRY_MAX_MS;
-    runner->not_before_ns = runner_now_ns(runner) + *ms * CLOCK_NS_PER_MS;
-    runner->step_needed = true;
-    platform_log(runner->owner->platform, LOG_WARNING, "processor '%s': %s; retrying in %lld ms",
-        runner->processor->name, runner->task->reason, (long long)*ms);
+            (struct processors_metric){ result->metrics[i].name, result->metrics[i].value };
 }
 
 static void runner_step_done(struct runner *runner)
 {
-    const struct task *task = runner->task;
+    const struct task_result *result = runner->loop.result;
     if (runner->state != RUNNER_RUNNING)
         return; /* it has failed during the step */
-    switch (task->status) {
+    switch (task_loop_end_step(&runner->loop, runner_now_ns(runner))) {
     case TASK_LOST: runner_lost(runner); return;
     case TASK_FAILED:
-        runner->failed_at = task->failed_at;
-        runner_fail(runner, "%s", task->reason);
+        runner->failed_at = result->failed_at;
+        runner_fail(runner, "%s", result->reason);
         return;
-    case TASK_RETRY: runner_retry_later(runner); break;
+    case TASK_RETRY: break;
     case TASK_SEALED:
     case TASK_IDLE:
-        runner->retry_ms = 0;
-        if (task->finished)
+        if (result->finished)
             runner_move(runner, RUNNER_FINISHING);
         break;
     }
     if (runner->index == TASK_GLOBAL)
         globals_step_done(runner);
-    else if (task->status == TASK_SEALED)
+    else if (result->status == TASK_SEALED)
         runner_commit_sealed(runner);
     else
         runner_continue(runner);
@@ -181,8 +153,7 @@ static void runner_job_done(struct work_job *job)
 {
     struct runner *runner = container_of(job, struct runner, job);
     runner->job_running = false;
-    task_release_chunks(runner->task);
-    runner_log_lines(runner);
+    task_loop_end_job(&runner->loop);
     runner_copy_metrics(runner);
     if (runner->state == RUNNER_ENDING) {
         runner_move(runner, RUNNER_STOPPED);
@@ -201,57 +172,57 @@ static void runner_job_done(struct work_job *job)
 
 /* ---- steps ----------------------------------------------------------------------------------- */
 
-/* Store in the task: the number of partitions of each target, the largest batch that each target
+/* Store in the request: the number of partitions of each target, the largest batch that each target
  * accepts, and the end offset of each changelog. If one of these topics was deleted, the runner
  * fails and the function returns false. */
 static bool runner_prepare_targets(struct runner *runner)
 {
-    struct task *task = runner->task;
-    for (uint32_t i = 0; i < task->target_count; i++) {
+    struct task_request *request = runner->loop.request;
+    for (uint32_t i = 0; i < request->target_count; i++) {
         const struct topic *topic =
             storage_topic(runner->owner->storage, bytes_text(runner->processor->targets[i]));
         if (!topic) {
             runner_fail(runner, "topic '%s' was deleted", runner->processor->targets[i]);
             return false;
         }
-        task->targets[i].partitions = topic->log_count;
-        task->targets[i].size_max = (size_t)topic->config.max_message_bytes;
+        request->targets[i].partitions = topic->log_count;
+        request->targets[i].size_max = (size_t)topic->config.max_message_bytes;
     }
     if (runner->index == TASK_GLOBAL)
         return true;
     for (size_t i = 0; i < runner->processor->settings.store_count; i++) {
         const struct topic *topic = storage_topic(runner->owner->storage,
-            bytes_text(runner->processor->targets[task_target_changelog(task, i)]));
+            bytes_text(runner->processor->targets[task_target_changelog(runner->loop.task, i)]));
         if (runner->index >= topic->log_count ||
-            !uuid_equal(topic->id, task->stores[i].changelog)) {
+            !uuid_equal(topic->id, runner->loop.result->progress.stores[i].changelog)) {
             runner_fail(runner, "its changelog '%s' was deleted", topic->name);
             return false;
         }
-        task->stores[i].log_next = topic->logs[runner->index]->end_offset;
+        request->log_next[i] = topic->logs[runner->index]->end_offset;
     }
     return true;
 }
 
 static void runner_step(struct runner *runner, int64_t now)
 {
-    struct task *task = runner->task;
+    struct task_request *request = runner->loop.request;
     if (!runner_prepare_targets(runner))
         return;
     for (size_t i = 0; i < runner->input_count; i++) {
         struct runner_input *input = &runner->inputs[i];
         for (size_t j = 0; j < input->chunk_count; j++)
-            input_reader_add_chunk(&task->inputs[i].reader, input->chunks[j].buffer,
-                input->chunks[j].end_offset, input->chunks[j].aborted);
+            task_loop_add_chunk(&runner->loop, i, input->chunks[j]);
         input->chunk_count = 0;
     }
     size_t most = storage_write_batch_max(runner->owner->storage) / 2;
     /* Leave room for the effects of the record with which the write batch reaches this size. */
-    task->write_batch_bytes = most / 4 < TASK_WRITE_BATCH_BYTES ? most / 4 : TASK_WRITE_BATCH_BYTES;
-    task->write_batch_bytes_max =
+    request->write_batch_bytes =
+        most / 4 < TASK_WRITE_BATCH_BYTES ? most / 4 : TASK_WRITE_BATCH_BYTES;
+    request->write_batch_bytes_max =
         most < TASK_WRITE_BATCH_BYTES_MAX ? most : TASK_WRITE_BATCH_BYTES_MAX;
-    task->now_ms = clock_wall_ms(runner->owner->platform->clock);
-    runner->step_needed = false;
-    runner->not_before_ns = now + runner->processor->settings.commit_interval_ms * CLOCK_NS_PER_MS;
+    task_loop_begin_step(&runner->loop, clock_wall_ms(runner->owner->platform->clock));
+    runner->loop.not_before_ns =
+        now + runner->processor->settings.commit_interval_ms * CLOCK_NS_PER_MS;
     runner_submit(runner, TASK_STEP);
 }
 
@@ -270,12 +241,12 @@ void runner_continue(struct runner *runner)
     if (runner->index != TASK_GLOBAL)
         runner_update_watermark(runner, now);
     runner_pause(runner, now);
-    if (runner->step_needed && now >= runner->not_before_ns) {
+    if (task_loop_step_is_due(&runner->loop, now)) {
         runner_step(runner, now);
         return;
     }
-    if (runner->step_needed)
-        runner_set_timer(runner, runner->not_before_ns);
+    if (runner->loop.step_needed)
+        runner_set_timer(runner, runner->loop.not_before_ns);
     (void)runner_submit_query(runner);
 }
 
@@ -354,7 +325,7 @@ void runner_free(struct runner *runner)
         return;
     runner_cancel_reads(runner);
     /* Does nothing if the runner has stopped, because its instance is already destroyed. */
-    processor_run_task(runner->processor, runner->task, TASK_END);
+    processor_run_task(runner->processor, runner->loop.task, TASK_END);
     runner_close_task(runner);
     if (commit_is_in_flight(runner->commit)) { /* after a simulated crash, `done` is not called */
         list_remove(&runner->writes.link);

@@ -20,10 +20,9 @@ enum {
     RUNNER_READ_BYTES_MIN = 16 << 10, /* smallest size of a read, used if a task has many inputs */
     /* about how many bytes are read ahead for all inputs of a task */
     RUNNER_INPUT_BYTES = 4 << 20,
-    RUNNER_CHUNKS = 2,     /* how many chunks are read ahead for one input */
-    RUNNER_RETRY_MS = 100, /* delay after the first MR_RETRY; each further MR_RETRY doubles it */
-    RUNNER_RETRY_MAX_MS = 30000,
-    RUNNER_FULL_MS = 1000, /* delay before the next commit when the disk is full */
+    RUNNER_CHUNKS = 2,         /* how many chunks are read ahead for one input */
+    RUNNER_NO_MEMORY_MS = 100, /* delay before the next read when there was no memory for one */
+    RUNNER_FULL_MS = 1000,     /* delay before the next commit when the disk is full */
     /* Delete the start of a changelog when it has this many records that are no longer needed. */
     RUNNER_TRIM_RECORDS = 10000,
 };
@@ -38,13 +37,9 @@ struct runner_input {
     /* A bounded run does not read from this offset on. INT64_MAX: the end is not known yet, or the
      * run is not bounded. */
     int64_t stop_at;
-    struct runner_chunk {
-        struct buffer *buffer;
-        int64_t end_offset;
-        struct aborted_batches aborted;
-    } chunks[RUNNER_CHUNKS]; /* read, but not yet passed to the task */
+    struct task_chunk chunks[RUNNER_CHUNKS]; /* read, but not yet passed to the task */
     size_t chunk_count;
-    struct writers *writers; /* of an internal topic; otherwise NULL */
+    struct writers *writers; /* of an internal topic, owned by the loop; otherwise NULL */
     int64_t submitted;       /* position in the last write batch that log_commit accepted */
     int64_t committed;       /* position in the last durable write batch */
 };
@@ -57,8 +52,8 @@ struct runner {
     enum commit_state commit;           /* changed only by runner_move_commit */
     bool stopping;                      /* runner_stop was called */
     char reason[PROCESSORS_ERROR_SIZE]; /* why it has failed, or starts again */
-    struct task *task;
-    struct runner_input *inputs; /* in the order of task->inputs */
+    struct task_loop loop;              /* with the task */
+    struct runner_input *inputs;        /* in the order of the task's inputs */
     size_t input_count;
 
     struct work_job job;
@@ -66,8 +61,6 @@ struct runner {
     bool job_running;
     struct watch watch;
 
-    /* something has changed since the last step began, so a new step may have work */
-    bool step_needed;
     bool converts;  /* see conversions.h */
     bool converted; /* the checkpoint in `writes` does not need the old rows any more */
     struct restarts restarts;
@@ -86,11 +79,8 @@ struct runner {
     struct list queries;          /* struct processors_query */
     struct task_query query;      /* the one that the task runs */
     int64_t timer_at_ns;
-    struct timer timer;    /* for retries, commits and idle inputs */
-    int64_t not_before_ns; /* earliest start of the next step (retry, commit interval, pause) */
-    int64_t retry_ms;
-    int64_t pause_ms; /* see runner_pause.c */
-    struct activity activity;
+    struct timer timer; /* for retries, commits and idle inputs */
+    int64_t pause_ms;   /* see runner_pause.c */
 
     size_t restoring; /* index of the store that is being restored */
     struct log *restore_log;
@@ -145,8 +135,8 @@ void runner_continue(struct runner *runner);
 void runner_advance(struct runner *runner);
 /* Return the monotonic time. */
 int64_t runner_now_ns(const struct runner *runner);
-/* Set the timer, unless it is already set to an earlier time. Whenever it fires, the runner checks
- * everything that may be due, and sets the timer again. */
+/* Set the timer, unless it is already set to an earlier time or `at_ns` is INT64_MAX. Whenever it
+ * fires, the runner checks everything that may be due, and sets the timer again. */
 void runner_set_timer(struct runner *runner, int64_t at_ns);
 /* Cancel all reads, the waits for new records, and the timer. */
 void runner_cancel_reads(struct runner *runner);
@@ -168,8 +158,8 @@ void runner_log_advanced(struct log_waiter *waiter, struct log *log);
 /* Called when a read of an input has ended. */
 void runner_read_done(struct log_read *read, int status);
 /* Update what the task knows about its inputs: which have more stored records, which are active
- * (see TIME in task.h) and, if none is, how far the watermark advances (task->advance_to), and
- * whether a bounded run ends (task->finish). Skips deleted records. Sets step_needed if a step has
+ * (see TIME in task.h) and, if none is, how far the watermark advances (advance_to), and
+ * whether a bounded run ends (finish). Skips deleted records. Sets step_needed if a step has
  * work because of this, and the timer for the next change. */
 void runner_update_idle(struct runner *runner, int64_t now);
 /* Return the offset after the last batch, or -1 if the buffer does not consist of whole batches. */
@@ -183,8 +173,9 @@ void runner_save_writers(struct runner *runner);
 /* Take the watermark messages from a chunk of the input. Returns true if the task does not need
  * the chunk, because it has nothing else. */
 bool runner_read_watermarks(struct runner_input *input, const struct buffer *buffer);
-/* Apply the watermark messages up to which all records are processed. No job may be running. */
-void runner_pass_watermarks(struct runner_input *input);
+/* Let the reader wait for idle writers whose task does not run: it may have failed at records that
+ * came after it was idle. A task that starts sends a new watermark message. */
+void runner_wake_stopped_writers(const struct runner_input *input);
 /* Return whether all records of an input are processed. The task's position can be before the end,
  * if only watermark messages follow. */
 bool runner_is_consumed(const struct runner_input *input);

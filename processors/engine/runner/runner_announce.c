@@ -15,8 +15,8 @@ enum { ANNOUNCE_MS = 100 };
 /* Return the message that the task can send now. */
 static struct writer_statement current_message(const struct runner *runner, int64_t now)
 {
-    struct writer_statement message = activity_statement(
-        &runner->activity, runner->processor->bounded, runner->announced.time, now);
+    struct writer_statement message =
+        activity_statement(&runner->loop, runner->processor->bounded, runner->announced.time, now);
     message.task_count = (int32_t)runner->processor->runner_count;
     return message;
 }
@@ -93,11 +93,11 @@ void runner_update_watermark(struct runner *runner, int64_t now)
     struct writer_statement message = current_message(runner, now);
     /* The readers must wait for this task again as soon as it has something to do. */
     bool wakes = runner->announced.idle && !message.idle;
-    bool is_due = wakes || !runner->announced.made || (!runner->step_needed && now >= next_ns);
+    bool is_due = wakes || !runner->announced.made || (!runner->loop.step_needed && now >= next_ns);
     if (is_new(runner, &message) && is_due && runner->commit == COMMIT_IDLE)
         commit_message(runner, &message, now);
-    else if (is_new(runner, &message) && !runner->step_needed)
+    else if (is_new(runner, &message) && !runner->loop.step_needed)
         runner_set_timer(runner, next_ns > now ? next_ns : now + ANNOUNCE_MS * CLOCK_NS_PER_MS);
-    if (runner->activity.quiet_since_ns >= 0 && !message.idle)
-        runner_set_timer(runner, now + idle_ns - (now - runner->activity.quiet_since_ns) % idle_ns);
+    if (runner->loop.quiet_since_ns >= 0 && !message.idle)
+        runner_set_timer(runner, now + idle_ns - (now - runner->loop.quiet_since_ns) % idle_ns);
 }

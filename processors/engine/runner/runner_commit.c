@@ -27,11 +27,10 @@ static void runner_write_batch_done(struct write_batch *writes)
 /* Delete the start of each changelog that is no longer needed to restore the state. */
 static void runner_trim_changelogs(struct runner *runner)
 {
-    const struct task *task = runner->task;
     for (size_t i = 0; i < runner->processor->settings.store_count; i++) {
-        const struct task_store *store = &task->stores[i];
+        const struct task_checkpoint_store *store = &runner->loop.result->progress.stores[i];
         const struct topic *topic = storage_topic(runner->owner->storage,
-            bytes_text(runner->processor->targets[task_target_changelog(task, i)]));
+            bytes_text(runner->processor->targets[task_target_changelog(runner->loop.task, i)]));
         struct log *log = topic ? topic_log(topic, runner->index) : NULL;
         if (!log || store->log_start - log->start_offset < RUNNER_TRIM_RECORDS ||
             store->log_start > log->high_watermark)
@@ -52,7 +51,7 @@ static enum durability runner_checkpoint_level(const struct runner *runner)
     enum durability level = DURABILITY_OS;
     if (runner->converts) /* compaction may remove the old rows afterwards */
         return DURABILITY_FSYNC;
-    for (uint32_t i = 0; i < runner->task->target_count && level > DURABILITY_FSYNC; i++) {
+    for (uint32_t i = 0; i < runner->loop.request->target_count && level > DURABILITY_FSYNC; i++) {
         const struct topic *topic =
             storage_topic(runner->owner->storage, bytes_text(runner->processor->targets[i]));
         enum durability needed = topic ? topic_durability(&topic->config) : DURABILITY_FSYNC;
@@ -65,10 +64,10 @@ static enum durability runner_checkpoint_level(const struct runner *runner)
  * false if the runner has failed. */
 static bool runner_build_write_batch(struct runner *runner)
 {
-    const struct task *task = runner->task;
+    const struct task_result *result = runner->loop.result;
     write_batch_init(&runner->writes, runner_write_batch_done);
-    for (size_t i = 0; i < task->batch_count; i++) {
-        const struct sealed_batch *batch = &task->batches[i];
+    for (size_t i = 0; i < result->batch_count; i++) {
+        const struct sealed_batch *batch = &result->batches[i];
         const char *name = runner->processor->targets[batch->target];
         const struct topic *topic = storage_topic(runner->owner->storage, bytes_text(name));
         struct log *log = topic ? topic_log(topic, batch->partition) : NULL;
@@ -78,7 +77,7 @@ static bool runner_build_write_batch(struct runner *runner)
             return false;
         }
         write_batch_append(
-            &runner->writes, log, bytes_of(task->sealed.data + batch->at, batch->len));
+            &runner->writes, log, bytes_of(result->sealed.data + batch->at, batch->len));
     }
     runner_trim_changelogs(runner);
     runner_trim_inputs(runner);
@@ -87,7 +86,7 @@ static bool runner_build_write_batch(struct runner *runner)
     conversions_committing(runner);
     char *key = runner_key(runner->processor, runner->index);
     write_batch_put(&runner->writes, STORE_TASK, bytes_text(key),
-        bytes_of(task->checkpoint.data, task->checkpoint.len));
+        bytes_of(result->checkpoint.data, result->checkpoint.len));
     mem_free(key);
     write_batch_set_put_durability(&runner->writes, runner_checkpoint_level(runner));
     return true;
@@ -95,16 +94,14 @@ static bool runner_build_write_batch(struct runner *runner)
 
 static void runner_commit_accepted(struct runner *runner)
 {
-    const struct task *task = runner->task;
+    const struct task_result *result = runner->loop.result;
     runner_move_commit(runner, COMMIT_IN_FLIGHT);
     runner->announced = runner->announcing;
-    runner->submitted_counters = task->counters;
-    runner->submitted_watermark = task->watermark;
+    runner->submitted_counters = result->progress.counters;
+    runner->submitted_watermark = result->progress.watermark;
     for (size_t i = 0; i < runner->input_count; i++)
-        runner->inputs[i].submitted = task->inputs[i].reader.position;
+        runner->inputs[i].submitted = result->progress.inputs[i].position;
     runner_forget_skips(runner);
-    if (task->more)
-        runner->step_needed = true;
     runner_continue(runner);
 }
 

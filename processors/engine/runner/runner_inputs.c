@@ -49,12 +49,12 @@ static void runner_add_chunk(struct runner_input *input, struct buffer *buffer)
         input->next_offset = end;
         return;
     }
-    struct runner_chunk *chunk = &input->chunks[input->chunk_count++];
-    *chunk = (struct runner_chunk){ .buffer = buffer, .end_offset = end };
+    struct task_chunk *chunk = &input->chunks[input->chunk_count++];
+    *chunk = (struct task_chunk){ .buffer = buffer, .end_offset = end };
     chunk->aborted.count =
         log_aborted_batches(input->log, buffer_bytes(buffer), &chunk->aborted.offsets);
     input->next_offset = end;
-    input->runner->step_needed = true;
+    input->runner->loop.step_needed = true;
 }
 
 static size_t runner_read_size(const struct runner *runner)
@@ -80,12 +80,11 @@ static void runner_add_read(struct runner_input *input)
 void runner_read_ahead(struct runner_input *input)
 {
     struct runner *runner = input->runner;
-    const struct task_input *task_input = &runner->task->inputs[input - runner->inputs];
     size_t bytes = runner_read_size(runner);
     while (runner->state == RUNNER_RUNNING && !input->reading &&
            input->chunk_count < RUNNER_CHUNKS &&
-           (task_input->reader.bytes_held < RUNNER_CHUNKS * bytes ||
-               task_input->reader.chunks_held < RUNNER_CHUNKS) &&
+           task_loop_has_room(
+               &runner->loop, (size_t)(input - runner->inputs), RUNNER_CHUNKS * bytes) &&
            input->next_offset < runner_input_end(input)) {
         if (input->next_offset < input->log->start_offset) {
             input->next_offset = input->log->start_offset;
@@ -95,12 +94,12 @@ void runner_read_ahead(struct runner_input *input)
         input->read.end_offset = runner_input_end(input);
         input->read.max_bytes = bytes;
         input->read.at_least_one = true;
-        input->read.buffers = processor_buffers(runner->processor, runner->task);
+        input->read.buffers = processor_buffers(runner->processor, runner->loop.task);
         int status = log_read(runner->owner->storage, &input->read);
         if (status == -EINPROGRESS) {
             input->reading = true;
         } else if (status == -ENOMEM) {
-            runner_set_timer(runner, runner_now_ns(runner) + RUNNER_RETRY_MS * CLOCK_NS_PER_MS);
+            runner_set_timer(runner, runner_now_ns(runner) + RUNNER_NO_MEMORY_MS * CLOCK_NS_PER_MS);
             return;
         } else if (status) {
             runner_read_failed(runner, input->log, input->next_offset, status);
@@ -116,7 +115,7 @@ void runner_read_done(struct log_read *read, int status)
     struct runner *runner = input->runner;
     input->reading = false;
     if (status == -ENOMEM)
-        runner_set_timer(runner, runner_now_ns(runner) + RUNNER_RETRY_MS * CLOCK_NS_PER_MS);
+        runner_set_timer(runner, runner_now_ns(runner) + RUNNER_NO_MEMORY_MS * CLOCK_NS_PER_MS);
     else if (status && status != -ERANGE) /* -ERANGE: the records were deleted during the read */
         runner_read_failed(runner, input->log, input->next_offset, status);
     else if (!status)
@@ -137,27 +136,40 @@ void runner_log_advanced(struct log_waiter *waiter, struct log *log)
 
 /* ---- active inputs and time ------------------------------------------------------------------ */
 
-/* Let the task skip offsets of which nothing is left: their records were deleted before they were
- * processed, or compaction has removed all of them. */
-static void runner_skip_missing(struct runner_input *input, struct task_input *task_input)
+/* Let the task skip records that were deleted before they were processed. */
+static void runner_skip_deleted(struct runner *runner, size_t index, int64_t position)
 {
-    const struct log *log = input->log;
-    int64_t position = task_input->reader.position, skip_to = task_input->skip_to;
-    if (position >= input->stop_at)
+    const struct log *log = runner->inputs[index].log;
+    int64_t *skip_to = &runner->loop.request->inputs[index].skip_to;
+    if (log->start_offset <= position || log->start_offset <= *skip_to)
         return;
-    if (log->start_offset > position && log->start_offset > skip_to) {
-        platform_log(input->runner->owner->platform, LOG_WARNING,
-            "processor '%s': %lld records of %s-%d, from offset %lld on, were deleted before they "
-            "were processed",
-            input->runner->processor->name, (long long)(log->start_offset - position),
-            log->topic->name, log->partition, (long long)position);
-        skip_to = log->start_offset;
+    platform_log(runner->owner->platform, LOG_WARNING,
+        "processor '%s': %lld records of %s-%d, from offset %lld on, were deleted before they "
+        "were processed",
+        runner->processor->name, (long long)(log->start_offset - position), log->topic->name,
+        log->partition, (long long)position);
+    *skip_to = log->start_offset;
+}
+
+static void runner_update_input(struct runner *runner, size_t index)
+{
+    const struct runner_input *input = &runner->inputs[index];
+    int64_t position = runner->loop.result->progress.inputs[index].position;
+    int64_t end = runner_input_end(input);
+    struct input_reading reading = { input->next_offset, input->chunk_count > 0,
+        input->next_offset < end };
+    if (position < input->stop_at)
+        runner_skip_deleted(runner, index, position);
+    else
+        reading.next_offset = position; /* skip nothing after the end */
+    bool skips = task_loop_update_input(&runner->loop, index, reading);
+    if (input->writers) { /* skipped watermark messages need no step */
+        runner_wake_stopped_writers(input);
+        return;
     }
-    if (!input->chunk_count && !task_input->reader.chunks_held && input->next_offset > skip_to)
-        skip_to = input->next_offset;
-    if (skip_to > position && !input->writers) /* otherwise these were watermark messages */
-        input->runner->step_needed = true;
-    task_input->skip_to = skip_to;
+    runner->loop.step_needed |= skips;
+    runner->loop.inputs[index].consumed =
+        !reading.queued && position >= end; /* it can be stop_at */
 }
 
 /* Return whether the run is bounded and all records of all inputs are processed. */
@@ -167,57 +179,40 @@ static bool runner_has_ended(const struct runner *runner)
     bool ended = runner->processor->bounded && !(rescale && rescale->required);
     for (size_t i = 0; ended && i < runner->input_count; i++) {
         const struct runner_input *input = &runner->inputs[i];
-        ended = runner->activity.inputs[i].consumed &&
+        ended = runner->loop.inputs[i].consumed &&
                 (!input->writers || runner_writer_has_finished(input));
     }
     return ended;
 }
 
-static void runner_apply_change(struct runner *runner, struct activity_change change)
-{
-    runner->step_needed |= change.step_needed;
-    if (change.next_ns != INT64_MAX)
-        runner_set_timer(runner, change.next_ns);
-}
-
 /* Free the memory that is shared with the worker process when the silence begins. */
 static void runner_trim_buffers(struct runner *runner, int64_t now)
 {
-    const struct buffer_pool *buffers = processor_buffers(runner->processor, runner->task);
+    const struct buffer_pool *buffers = processor_buffers(runner->processor, runner->loop.task);
     if (!buffers || !buffers->region_used)
         return;
-    int64_t silence_ns = activity_silence_ns(&runner->activity);
+    int64_t silence_ns = activity_silence_ns(&runner->loop);
     if (now >= silence_ns)
-        processor_trim_buffers(runner->processor, runner->task);
-    else if (silence_ns != INT64_MAX)
+        processor_trim_buffers(runner->processor, runner->loop.task);
+    else
         runner_set_timer(runner, silence_ns);
 }
 
 void runner_update_idle(struct runner *runner, int64_t now)
 {
-    struct task *task = runner->task;
+    struct task_loop *loop = &runner->loop;
     int64_t wall_ms = clock_wall_ms(runner->owner->platform->clock);
-    for (size_t i = 0; i < runner->input_count; i++) {
-        struct runner_input *input = &runner->inputs[i];
-        int64_t end = runner_input_end(input);
-        bool stored = input->next_offset < end;
-        runner_pass_watermarks(input);
-        runner_skip_missing(input, &task->inputs[i]);
-        if (task->inputs[i].stored && !stored && runner->input_count > 1)
-            runner->step_needed = true; /* other inputs may have waited for these records */
-        task->inputs[i].stored = stored;
-        runner->activity.inputs[i].consumed =
-            input->writers ? runner_is_consumed(input)
-                           : !input->chunk_count && task->inputs[i].reader.position >= end;
-    }
-    runner_apply_change(runner, activity_wall_timer(task, now, wall_ms));
+    for (size_t i = 0; i < runner->input_count; i++)
+        runner_update_input(runner, i);
+    runner_set_timer(runner, activity_wall_timer(loop, now, wall_ms));
     if (rescale_align(runner))
         return;
     if (runner->processor->bounded) {
-        task->finish = runner->index != TASK_GLOBAL && runner_has_ended(runner);
-        runner->step_needed |= activity_update_bounded(&runner->activity) || task->finish;
+        loop->request->finish = runner->index != TASK_GLOBAL && runner_has_ended(runner);
+        loop->step_needed |= loop->request->finish;
+        activity_update_bounded(loop);
         return;
     }
-    runner_apply_change(runner, activity_update(&runner->activity, now, wall_ms));
+    runner_set_timer(runner, activity_update(loop, now, wall_ms));
     runner_trim_buffers(runner, now);
 }

@@ -36,7 +36,8 @@ static void runner_add_input(struct runner *runner, const struct task_checkpoint
     if (runner->index == TASK_GLOBAL && runner->processor->bounded) /* it has no checkpoint */
         begin.stop_at = begin.first_end;
     int64_t end = rescale_end(runner->processor, log);
-    (void)task_add_input(runner->task, input, log->partition, log->topic->id, &begin);
+    struct writers *writers =
+        task_loop_add_input(&runner->loop, input, log->partition, log->topic->id, &begin);
     runner->inputs =
         mem_realloc(runner->inputs, (runner->input_count + 1) * sizeof(*runner->inputs));
     runner->inputs[runner->input_count++] = (struct runner_input){
@@ -46,7 +47,7 @@ static void runner_add_input(struct runner *runner, const struct task_checkpoint
         .read = { .log = log, .done = runner_read_done },
         .next_offset = begin.position,
         .stop_at = begin.stop_at < end ? begin.stop_at : end,
-        .writers = internal ? mem_zalloc(1, sizeof(struct writers)) : NULL,
+        .writers = writers,
         .committed = begin.position,
     };
 }
@@ -70,28 +71,21 @@ static void runner_add_inputs(struct runner *runner, const struct task_checkpoin
      * which may move the array. */
     for (size_t i = 0; i < runner->input_count; i++)
         list_init(&runner->inputs[i].waiter.link);
-    activity_init(&runner->activity, runner->task);
-    for (size_t i = 0; i < runner->input_count; i++)
-        runner->activity.inputs[i].writers = runner->inputs[i].writers;
 }
 
 /* Find the changelogs that the checkpoint refers to. If the checkpoint does not have a store, the
  * store starts empty, at the end of its changelog. */
 static void runner_find_changelogs(struct runner *runner, const struct task_checkpoint *checkpoint)
 {
-    struct task *task = runner->task;
+    struct task *task = runner->loop.task;
     if (runner->index == TASK_GLOBAL)
         return;
     for (size_t i = 0; i < runner->processor->settings.store_count; i++) {
-        struct task_store *store = &task->stores[i];
         const char *name = runner->processor->targets[task_target_changelog(task, i)];
         const struct topic *topic = storage_topic(runner->owner->storage, bytes_text(name));
         struct log *log = topic ? topic_log(topic, runner->index) : NULL;
-        const struct task_checkpoint_store *saved = NULL;
-        for (size_t j = 0; j < checkpoint->store_count; j++) {
-            if (bytes_equal_text(checkpoint->stores[j].name, store->spec->decl->name))
-                saved = &checkpoint->stores[j];
-        }
+        const struct task_checkpoint_store *saved = task_checkpoint_find_store(
+            checkpoint, runner->processor->settings.stores[i].decl->name);
         if (!log || (saved && !uuid_equal(saved->changelog, topic->id))) {
             runner_fail(runner,
                 "its changelog '%s' was deleted, and with it the state; to start without state, "
@@ -99,10 +93,7 @@ static void runner_find_changelogs(struct runner *runner, const struct task_chec
                 name);
             return;
         }
-        store->changelog = topic->id;
-        if (!saved)
-            store->log_begin = store->log_start = store->changelog_reader.position =
-                log->end_offset;
+        task_set_changelog(task, i, topic->id, saved ? saved->log_start : log->end_offset);
     }
 }
 
@@ -117,13 +108,20 @@ int runner_read_checkpoint(
     return exists ? task_checkpoint_read(value, ret) : 0;
 }
 
+static void runner_log(void *context, enum log_level level, const char *text)
+{
+    const struct runner *runner = context;
+    platform_log(runner->owner->platform, level, "processor '%s'%s", runner->processor->name, text);
+}
+
 void runner_open_task(struct runner *runner)
 {
     runner->announced = (struct runner_announced){ .time = TASK_NO_TIME };
     runner->saved_writers.len = 0;
-    runner->task = task_create(&runner->processor->settings, runner->index);
-    runner->task->skips = runner->skips;
-    runner->task->skip_count = runner->skip_count;
+    task_loop_init(&runner->loop, &runner->processor->settings, runner->index,
+        (struct task_logger){ runner_log, runner });
+    runner->loop.request->skips = runner->skips;
+    runner->loop.request->skip_count = runner->skip_count;
     struct task_checkpoint checkpoint;
     int status = runner_read_checkpoint(runner->processor, runner->index, &checkpoint);
     if (status) {
@@ -134,11 +132,11 @@ void runner_open_task(struct runner *runner)
     runner_add_inputs(runner, &checkpoint);
     runner_restore_writers(runner);
     runner_find_changelogs(runner, &checkpoint);
-    if (runner->state == RUNNER_STARTING && task_apply_checkpoint(runner->task, &checkpoint))
-        runner_fail(runner, "%s", runner->task->reason);
+    if (runner->state == RUNNER_STARTING && task_apply_checkpoint(runner->loop.task, &checkpoint))
+        runner_fail(runner, "%s", runner->loop.result->reason);
     conversions_begin(runner);
-    runner->committed_counters = runner->task->counters;
-    runner->committed_watermark = runner->task->watermark;
+    runner->committed_counters = runner->loop.result->progress.counters;
+    runner->committed_watermark = runner->loop.result->progress.watermark;
     task_checkpoint_done(&checkpoint);
 }
 
@@ -149,17 +147,12 @@ void runner_close_task(struct runner *runner)
             mem_free(runner->inputs[i].chunks[j].aborted.offsets);
             buffer_unref(runner->inputs[i].chunks[j].buffer);
         }
-        if (runner->inputs[i].writers)
-            writers_done(runner->inputs[i].writers);
-        mem_free(runner->inputs[i].writers);
     }
-    activity_done(&runner->activity);
     mem_free(runner->inputs);
     runner->inputs = NULL;
     runner->input_count = 0;
     runner->metric_count = 0; /* the task owns the names */
     runner->restoring = 0;
     runner->restore_log = NULL;
-    task_destroy(runner->task);
-    runner->task = NULL;
+    task_loop_done(&runner->loop);
 }

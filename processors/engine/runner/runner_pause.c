@@ -40,15 +40,15 @@ static bool is_full(const struct runner *runner, const struct log *log)
 static const struct log *find_full_log(const struct runner *runner)
 {
     const struct task_settings *settings = &runner->processor->settings;
-    const struct task *task = runner->task;
-    for (size_t i = 0; i < task->batch_count; i++) {
-        uint32_t target = task->batches[i].target;
+    const struct task_result *result = runner->loop.result;
+    for (size_t i = 0; i < result->batch_count; i++) {
+        uint32_t target = result->batches[i].target;
         if (target >= settings->output_count ||
             !(settings->processor->outputs[target]->flags & MR_TOPIC_INTERNAL))
             continue;
         const struct topic *topic =
             storage_topic(runner->owner->storage, bytes_text(settings->outputs[target]));
-        const struct log *log = topic ? topic_log(topic, task->batches[i].partition) : NULL;
+        const struct log *log = topic ? topic_log(topic, result->batches[i].partition) : NULL;
         if (log && is_full(runner, log))
             return log;
     }
@@ -57,7 +57,7 @@ static const struct log *find_full_log(const struct runner *runner)
 
 void runner_pause(struct runner *runner, int64_t now)
 {
-    if (!runner->step_needed || now < runner->not_before_ns)
+    if (!task_loop_step_is_due(&runner->loop, now))
         return;
     const struct log *full = find_full_log(runner);
     if (!full) {
@@ -71,5 +71,5 @@ void runner_pause(struct runner *runner, int64_t now)
                 "processor '%s' pauses until the processors that read '%s' have caught up",
                 runner->processor->name, full->topic->name);
     }
-    runner->not_before_ns = now + runner->pause_ms * CLOCK_NS_PER_MS;
+    runner->loop.not_before_ns = now + runner->pause_ms * CLOCK_NS_PER_MS;
 }

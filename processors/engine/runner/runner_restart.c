@@ -36,18 +36,14 @@ void runner_forget_skips(struct runner *runner)
     size_t kept = 0;
     for (size_t i = 0; i < runner->skip_count; i++) {
         const struct task_skip *skip = &runner->skips[i];
-        bool passed = false;
-        for (size_t j = 0; j < runner->input_count; j++) {
-            const struct task_input *input = &runner->task->inputs[j];
-            if (input->input == skip->place.input && input->partition == skip->place.partition)
-                passed = input->reader.position > skip->place.offset;
-        }
-        if (passed)
+        size_t input = task_find_input(runner->loop.task, &skip->place);
+        if (input != SIZE_MAX &&
+            runner->loop.result->progress.inputs[input].position > skip->place.offset)
             free_reason(skip);
         else
             runner->skips[kept++] = *skip;
     }
-    runner->skip_count = runner->task->skip_count = kept;
+    runner->skip_count = runner->loop.request->skip_count = kept;
 }
 
 void runner_free_skips(struct runner *runner)
@@ -64,8 +60,8 @@ void runner_continue_restart(struct runner *runner)
     if (runner->state == RUNNER_RESTARTING) {
         if (!runner->job_running && runner->commit == COMMIT_IDLE)
             runner_submit(runner, TASK_END);
-    } else if (runner_now_ns(runner) < runner->not_before_ns) {
-        runner_set_timer(runner, runner->not_before_ns);
+    } else if (runner_now_ns(runner) < runner->loop.not_before_ns) {
+        runner_set_timer(runner, runner->loop.not_before_ns);
     } else {
         runner_close_task(runner);
         runner_move(runner, RUNNER_STARTING);
@@ -79,28 +75,27 @@ static void runner_restart(struct runner *runner, int64_t delay_ms)
 {
     runner_cancel_reads(runner);
     runner_move(runner, RUNNER_RESTARTING);
-    runner->retry_ms = 0;
-    runner->not_before_ns = runner_now_ns(runner) + delay_ms * CLOCK_NS_PER_MS;
+    runner->loop.not_before_ns = runner_now_ns(runner) + delay_ms * CLOCK_NS_PER_MS;
 }
 
 void runner_lost(struct runner *runner)
 {
-    const struct task *task = runner->task;
+    const struct task_result *result = runner->loop.result;
     int64_t delay_ms = 0;
-    if (task->reason[0]) { /* the process has ended during a job of this task */
+    if (result->reason[0]) { /* the process has ended during a job of this task */
         bool skip;
-        delay_ms = restarts_count(&runner->restarts, &task->failed_at, &skip);
-        runner->failed_at = task->failed_at;
-        (void)snprintf(runner->reason, sizeof(runner->reason), "%s", task->reason);
+        delay_ms = restarts_count(&runner->restarts, &result->failed_at, &skip);
+        runner->failed_at = result->failed_at;
+        (void)snprintf(runner->reason, sizeof(runner->reason), "%s", result->reason);
         runner->processor->deaths++;
         platform_log(runner->owner->platform, LOG_ERROR, "processor '%s': %s; %s",
-            runner->processor->name, task->reason,
+            runner->processor->name, result->reason,
             skip               ? "the record is skipped"
             : runner->stopping ? "it stops"
                                : "it starts again");
         if (skip)
-            runner_add_skip(runner, &task->failed_at,
-                runner->processor->settings.on_error != ON_ERROR_DROP, task->reason);
+            runner_add_skip(runner, &result->failed_at,
+                runner->processor->settings.on_error != ON_ERROR_DROP, result->reason);
     }
     runner_restart(runner, delay_ms);
 }

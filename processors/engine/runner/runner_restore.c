@@ -13,7 +13,7 @@
 
 static struct processor_worker *worker_of(const struct runner *runner)
 {
-    return processor_worker(runner->processor, runner->task);
+    return processor_worker(runner->processor, runner->loop.task);
 }
 
 /* ---- reading --------------------------------------------------------------------------------- */
@@ -59,7 +59,7 @@ static void read_chunk(struct runner *runner)
         .end_offset = runner->restore_end,
         .max_bytes = RUNNER_READ_BYTES,
         .at_least_one = true,
-        .buffers = processor_buffers(runner->processor, runner->task),
+        .buffers = processor_buffers(runner->processor, runner->loop.task),
         .done = chunk_read_later,
     };
     int status = log_read(runner->owner->storage, &runner->restore_read);
@@ -83,8 +83,8 @@ static bool submit_first(struct processor_worker *worker, const struct list *run
         struct aborted_batches aborted; /* `millrace mirror` writes changelogs in transactions */
         aborted.count =
             log_aborted_batches(runner->restore_log, buffer_bytes(chunk), &aborted.offsets);
-        input_reader_add_chunk(&runner->task->stores[runner->restoring].changelog_reader, chunk,
-            runner->restore_next, aborted);
+        task_add_changelog_chunk(runner->loop.task, runner->restoring,
+            (struct task_chunk){ chunk, runner->restore_next, aborted });
         worker->restorer = runner;
         runner_submit(runner, TASK_RESTORE);
         read_chunk(runner);
@@ -125,7 +125,7 @@ void runner_cancel_restore(struct runner *runner)
  * the runner has failed. */
 static bool find_next_store(struct runner *runner)
 {
-    struct task *task = runner->task;
+    struct task *task = runner->loop.task;
     for (; runner->restoring < runner->processor->settings.store_count; runner->restoring++) {
         const char *name =
             runner->processor->targets[task_target_changelog(task, runner->restoring)];
@@ -135,7 +135,7 @@ static bool find_next_store(struct runner *runner)
             runner_fail(runner, "its changelog '%s' was deleted", name);
             return false;
         }
-        int64_t from = task->stores[runner->restoring].changelog_reader.position;
+        int64_t from = task_result(task)->progress.stores[runner->restoring].log_start;
         runner->restore_next =
             from > runner->restore_log->start_offset ? from : runner->restore_log->start_offset;
         runner->restore_end = runner->restore_log->end_offset;
@@ -149,7 +149,7 @@ static void run(struct runner *runner)
 {
     list_remove(&runner->restore_link);
     runner_move(runner, RUNNER_RUNNING);
-    runner->step_needed = true;
+    runner->loop.step_needed = true;
     runner_continue(runner);
 }
 
@@ -171,10 +171,10 @@ void runner_restore_job_done(struct runner *runner)
 {
     worker_of(runner)->restorer = NULL;
     if (runner->state == RUNNER_RESTORING) { /* it may have failed during the job */
-        if (runner->task->status == TASK_LOST)
+        if (runner->loop.result->status == TASK_LOST)
             runner_lost(runner);
-        else if (runner->task->status == TASK_FAILED)
-            runner_fail(runner, "%s", runner->task->reason);
+        else if (runner->loop.result->status == TASK_FAILED)
+            runner_fail(runner, "%s", runner->loop.result->reason);
         else if (!runner->stopping)
             continue_restore(runner);
     }

@@ -69,7 +69,7 @@ void runner_save_writers(struct runner *runner)
         const struct runner_input *input = &runner->inputs[i];
         if (!input->writers)
             continue;
-        writers_pass(input->writers, runner->task->inputs[i].reader.position);
+        writers_pass(input->writers, runner->loop.result->progress.inputs[i].position);
         out_bytes(&value, input->log->topic->id.b, 16);
         le_put32(out_add(&value, 4), (uint32_t)input->log->partition);
         writers_save(input->writers, &value);
@@ -108,22 +108,14 @@ bool runner_read_watermarks(struct runner_input *input, const struct buffer *buf
     return input->writers && !writers_read(input->writers, buffer_bytes(buffer));
 }
 
-/* Return whether the task has processed all records that were read. */
-static bool has_no_chunks(const struct runner_input *input)
-{
-    const struct task_input *task_input =
-        &input->runner->task->inputs[input - input->runner->inputs];
-    return !input->chunk_count && !task_input->reader.chunks_held;
-}
-
 bool runner_is_consumed(const struct runner_input *input)
 {
-    return has_no_chunks(input) && input->next_offset >= input->log->last_stable_offset;
+    size_t index = (size_t)(input - input->runner->inputs);
+    return !input->chunk_count && !task_chunks_held(input->runner->loop.task, index) &&
+           input->next_offset >= input->log->last_stable_offset;
 }
 
-/* Let the reader wait for idle writers whose task does not run: it may have failed at records that
- * came after it was idle. A task that starts sends a new watermark message. */
-static void wake_stopped_writers(const struct runner_input *input)
+void runner_wake_stopped_writers(const struct runner_input *input)
 {
     struct writers *writers = input->writers;
     const struct processor *processor = NULL;
@@ -135,17 +127,6 @@ static void wake_stopped_writers(const struct runner_input *input)
             processor && i < processor->runner_count ? processor->runners[i] : NULL;
         writers->all[i].idle = runner && runner_is_restored(runner->state);
     }
-}
-
-void runner_pass_watermarks(struct runner_input *input)
-{
-    const struct task_input *task_input =
-        &input->runner->task->inputs[input - input->runner->inputs];
-    if (!input->writers)
-        return;
-    writers_pass(
-        input->writers, has_no_chunks(input) ? input->next_offset : task_input->reader.position);
-    wake_stopped_writers(input);
 }
 
 bool runner_writer_has_finished(const struct runner_input *input)
@@ -192,7 +173,7 @@ void runner_trim_inputs(struct runner *runner)
 {
     for (size_t i = 0; i < runner->input_count; i++) {
         struct log *log = runner->inputs[i].log;
-        int64_t position = runner->task->inputs[i].reader.position;
+        int64_t position = runner->loop.result->progress.inputs[i].position;
         if (!runner->inputs[i].writers || position - log->start_offset < RUNNER_TRIM_RECORDS)
             continue;
         int64_t others = runner_read_by_others(runner, log);

@@ -2,6 +2,7 @@
  * Internal topics: the modules `two` and `one` (internal_modules.h) must have the same windows and
  * the same late records, whatever the order in which records arrive.
  */
+#include "processors/task/proxy.h"
 #include "tests/unit/processors/engine/internal_modules.h"
 
 /* ---- tests ----------------------------------------------------------------------------------- */
@@ -77,8 +78,9 @@ static void run_dying(struct task *task, enum task_job job)
     task_run(task, job);
     if ((job != TASK_STEP && job != TASK_RESTORE) || !random_chance(&deaths, 1, 40))
         return;
-    task->status = TASK_LOST;
-    (void)snprintf(task->reason, sizeof(task->reason), "its worker process was killed");
+    task_edit_result(task)->status = TASK_LOST;
+    (void)snprintf(task_edit_result(task)->reason, sizeof(task_edit_result(task)->reason),
+        "its worker process was killed");
 }
 
 typedef void produce_stream(

@@ -1,5 +1,6 @@
 /* Internal topics when processors fail, are replaced or unloaded, and when the input is silent. */
 #include "processors/plugin/internal_topics.h"
+#include "processors/task/proxy.h"
 #include "protocol/base/murmur2.h"
 #include "tests/unit/processors/engine/internal_modules.h"
 
@@ -258,8 +259,9 @@ enum { LINE_WORDS = 100, LINES = 3000 };
 static void run_slowly(struct task *task, enum task_job job)
 {
     static unsigned steps;
-    if (job == TASK_STEP && strcmp(task->processor->name, "count") == 0 && steps++ % 2)
-        task->status = TASK_RETRY;
+    if (job == TASK_STEP && strcmp(task_settings(task)->processor->name, "count") == 0 &&
+        steps++ % 2)
+        task_edit_result(task)->status = TASK_RETRY;
     else
         task_run(task, job);
 }

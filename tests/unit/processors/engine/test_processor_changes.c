@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "processors/task/proxy.h"
 #include "protocol/base/mem.h"
 #include "tests/sim/processors/engine.h"
 #include "tests/test.h"
@@ -60,10 +61,11 @@ static const mr_module *const builtins[] = { &first, &second, NULL };
 static void run_dying(struct task *task, enum task_job job)
 {
     task_run(task, job);
-    if (task->status != TASK_FAILED)
+    if (task_edit_result(task)->status != TASK_FAILED)
         return;
-    task->status = TASK_LOST;
-    (void)snprintf(task->reason, sizeof(task->reason), "its worker process was killed");
+    task_edit_result(task)->status = TASK_LOST;
+    (void)snprintf(task_edit_result(task)->reason, sizeof(task_edit_result(task)->reason),
+        "its worker process was killed");
 }
 
 static struct engine *begin(void (*run_task)(struct task *task, enum task_job job))

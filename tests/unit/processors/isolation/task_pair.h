@@ -8,6 +8,7 @@
 
 #include "processors/isolation/protocol.h"
 #include "processors/isolation/result.h"
+#include "processors/task/task_internal.h"
 #include "protocol/base/mem.h"
 #include "tests/sim/processors/feature_plugin.h"
 
@@ -54,12 +55,12 @@ static inline void pair_begin(struct pair *pair)
     CHECK(settings_init(&pair->settings, &busy, NULL, 0, error, sizeof(error)) == 0);
     struct task *task = pair->broker = task_create(&pair->settings, 0);
     for (int32_t i = 0; i < PAIR_PARTITIONS; i++)
-        (void)task_add_input(task, 0, i, (struct uuid){ { 7 } }, &start);
-    for (size_t i = 0; i < task->target_count; i++)
-        task->targets[i] = (struct task_target){ 2, 1 << 20 };
+        task_add_input(task, 0, i, (struct uuid){ { 7 } }, &start);
+    for (size_t i = 0; i < task->request.target_count; i++)
+        task->request.targets[i] = (struct task_target){ 2, 1 << 20 };
     for (size_t i = 0; i < pair->settings.store_count; i++) {
-        task->stores[i].changelog = (struct uuid){ { 8, (uint8_t)i } };
-        task->stores[i].log_next = 5;
+        task_set_changelog(task, i, (struct uuid){ { 8, (uint8_t)i } }, 0);
+        task->request.log_next[i] = 5;
     }
     task->remote = 3;
     message_open_write(task, &pair->message);
@@ -109,28 +110,30 @@ static inline void pair_step(struct pair *pair)
         pair_send_chunks(pair, i);
     }
     pair->message.len = 0;
-    message_run_write(pair->broker, TASK_STEP, &pair->message);
+    message_run_write(3, TASK_STEP, &pair->broker->request, &pair->message);
     struct cursor from = cursor_of(bytes_of(pair->message.data, pair->message.len));
     CHECK(cursor_i64(&from) == 3);
-    CHECK(message_run_read(&from, &pair->texts, pair->worker, &job) == 0 && job == TASK_STEP);
+    CHECK(message_run_read(&from, &pair->texts, &pair->worker->request, &job) == 0 &&
+          job == TASK_STEP);
     task_run(pair->worker, job);
-    CHECK(pair->worker->status == TASK_SEALED);
+    CHECK(pair->worker->result.status == TASK_SEALED);
     task_release_chunks(pair->worker);
 }
 
 /* Encode the result of the worker's task into `message`, and copy its record batches. */
 static inline void pair_answer(struct pair *pair)
 {
-    struct out *sealed = &pair->broker->sealed;
+    struct out *sealed = &pair->broker->result.sealed;
     pair->message.len = sealed->len = 0;
-    result_write(pair->worker, &pair->message);
-    out_bytes(sealed, pair->worker->sealed.data, pair->worker->sealed.len);
+    result_write(&pair->worker->result, &pair->message);
+    out_bytes(sealed, pair->worker->result.sealed.data, pair->worker->result.sealed.len);
 }
 
 /* Return what is wrong with the result, or NULL. */
 static inline const char *pair_accept(struct pair *pair)
 {
-    return result_accept(pair->broker, TASK_STEP, bytes_of(pair->message.data, pair->message.len));
+    return result_accept(pair->broker, TASK_STEP, bytes_of(pair->message.data, pair->message.len),
+        &pair->broker->compressor);
 }
 
 #endif

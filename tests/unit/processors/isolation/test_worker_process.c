@@ -95,7 +95,7 @@ TEST(worker_process, gives_the_same_results_as_this_process)
     produce_random(there);
     world_run(here);
     world_run(there);
-    cr_assert_eq(there->task->status, TASK_IDLE, "%s", there->task->reason);
+    cr_assert_eq(there->task->result.status, TASK_IDLE, "%s", there->task->result.reason);
     cr_assert(there->crashed > 3 && there->write_batches > 3);
     uint32_t dead = task_target_dead_letters(here->task);
     for (uint32_t target = 0; target <= dead; target += dead) {
@@ -104,10 +104,12 @@ TEST(worker_process, gives_the_same_results_as_this_process)
         world_expect(there, target, text);
         mem_free(text);
     }
-    cr_assert_eq(there->task->counters.records, here->task->counters.records);
-    cr_assert_eq(there->task->counters.dropped, here->task->counters.dropped);
-    cr_assert_eq(there->task->watermark, here->task->watermark);
-    cr_assert_eq(there->task->next_due, here->task->next_due);
+    cr_assert_eq(there->task->result.progress.counters.records,
+        here->task->result.progress.counters.records);
+    cr_assert_eq(there->task->result.progress.counters.dropped,
+        here->task->result.progress.counters.dropped);
+    cr_assert_eq(there->task->result.progress.watermark, here->task->result.progress.watermark);
+    cr_assert_eq(there->task->result.next_due, here->task->result.next_due);
     for (int i = 0; i < WORLD_PARTITIONS; i++) {
         cr_assert_eq(there->task->inputs[i].reader.position, here->task->inputs[i].reader.position);
         cr_assert_eq(
@@ -124,14 +126,14 @@ TEST(worker_process, skips_deleted_records)
     for (int i = 0; i < 4; i++)
         produce(world, 1, "read");
     world_start(world);
-    world->task->inputs[1].skip_to = 2;
-    cr_assert_eq(world_step(world, 4), TASK_SEALED, "%s", world->task->reason);
-    cr_assert_eq(world->task->counters.records, 2);
+    world->task->request.inputs[1].skip_to = 2;
+    cr_assert_eq(world_step(world, 4), TASK_SEALED, "%s", world->task->result.reason);
+    cr_assert_eq(world->task->result.progress.counters.records, 2);
     /* the next record was deleted before it was sent */
-    world->task->inputs[1].skip_to = 5;
-    cr_assert_eq(world_step(world, 0), TASK_SEALED, "%s", world->task->reason);
+    world->task->request.inputs[1].skip_to = 5;
+    cr_assert_eq(world_step(world, 0), TASK_SEALED, "%s", world->task->result.reason);
     cr_assert_eq(world->task->inputs[1].reader.position, 5);
-    cr_assert_eq(world->task->counters.records, 2);
+    cr_assert_eq(world->task->result.progress.counters.records, 2);
     end(world);
 }
 
@@ -170,11 +172,11 @@ TEST(worker_process, limits_the_system_calls_of_a_plugin)
     for (size_t i = 0; i < ARRAY_COUNT(cases); i++)
         produce(world, 0, cases[i].command);
     world_run(world);
-    cr_assert_eq(world->task->status, TASK_IDLE, "%s", world->task->reason);
+    cr_assert_eq(world->task->result.status, TASK_IDLE, "%s", world->task->result.reason);
     world_expect(world, 0, (const char *)expected.data);
-    cr_assert_eq(world->task->metric_count, 1);
-    cr_assert_str_eq(world->task->metrics[0].name, "commands");
-    cr_assert_eq(world->task->metrics[0].value, ARRAY_COUNT(cases));
+    cr_assert_eq(world->task->result.metric_count, 1);
+    cr_assert_str_eq(world->task->result.metrics[0].name, "commands");
+    cr_assert_eq(world->task->result.metrics[0].value, ARRAY_COUNT(cases));
     out_done(&expected);
     end(world);
 }
@@ -190,9 +192,9 @@ static void die(struct world *world, const char *command, const char *reason)
     produce(world, 1, "last");
     world_start(world);
     cr_assert_eq(world_step(world, 4), TASK_LOST);
-    cr_assert_str_eq(world->task->reason, reason);
-    cr_assert_eq(world->task->failed_at.offset, 2);
-    cr_assert_eq(world->task->failed_at.partition, 1);
+    cr_assert_str_eq(world->task->result.reason, reason);
+    cr_assert_eq(world->task->result.failed_at.offset, 2);
+    cr_assert_eq(world->task->result.failed_at.partition, 1);
 }
 
 TEST(worker_process, reports_how_and_where_it_died)
@@ -220,10 +222,10 @@ TEST(worker_process, starts_again_for_a_new_task)
     struct world *world = begin("trial", NULL, 0);
     die(world, "segv", "its worker process was killed by SIGSEGV in `batch`");
     cr_assert_eq(world_step(world, 0), TASK_LOST);
-    cr_assert_str_eq(world->task->reason, "", "only the first job has a reason");
+    cr_assert_str_eq(world->task->result.reason, "", "only the first job has a reason");
     world_kill(world);
     world_start(world);
-    cr_assert_eq(world_step(world, 2), TASK_SEALED, "%s", world->task->reason);
+    cr_assert_eq(world_step(world, 2), TASK_SEALED, "%s", world->task->result.reason);
     world_commit(world);
     world_expect(world, 0, "0 0 1000 first=0\n0 1 1000 second=0\n");
     end(world);
@@ -237,12 +239,12 @@ TEST(worker_process, closes_a_task_once)
     cr_assert_eq(world_step(world, 1), TASK_SEALED);
     for (int i = 0; i < 2; i++) {
         world_run_job(world, TASK_END);
-        cr_assert_eq(world->task->status, TASK_IDLE, "%s", world->task->reason);
+        cr_assert_eq(world->task->result.status, TASK_IDLE, "%s", world->task->result.reason);
     }
     cr_assert_eq(world_step(world, 1), TASK_LOST, "a closed task can't run");
     world_kill(world);
     world_start(world);
-    cr_assert_eq(world_step(world, 1), TASK_SEALED, "%s", world->task->reason);
+    cr_assert_eq(world_step(world, 1), TASK_SEALED, "%s", world->task->result.reason);
     end(world);
 }
 
@@ -288,12 +290,12 @@ TEST(worker_process, is_killed_if_it_hangs_outside_of_callbacks)
     struct world *world = begin("trial", NULL, 0);
     produce(world, 0, "first");
     world_start(world);
-    cr_assert_eq(world_step(world, 1), TASK_SEALED, "%s", world->task->reason);
+    cr_assert_eq(world_step(world, 1), TASK_SEALED, "%s", world->task->result.reason);
     stop_child();
     produce(world, 0, "next");
     cr_assert_eq(world_step(world, 1), TASK_LOST);
-    cr_assert_str_eq(world->task->reason, "its worker process hangs outside of a callback");
-    cr_assert_eq(world->task->failed_at.offset, -1);
+    cr_assert_str_eq(world->task->result.reason, "its worker process hangs outside of a callback");
+    cr_assert_eq(world->task->result.failed_at.offset, -1);
     end(world);
 }
 
@@ -303,15 +305,16 @@ TEST(worker_process, dies_in_create)
     struct world *world = begin("trial", &crash, 1);
     world_start(world);
     world_run_job(world, TASK_CREATE);
-    cr_assert_eq(world->task->status, TASK_LOST);
-    cr_assert_str_eq(world->task->reason, "its worker process was killed by SIGSEGV in `create`");
-    cr_assert_eq(world->task->failed_at.offset, -1);
+    cr_assert_eq(world->task->result.status, TASK_LOST);
+    cr_assert_str_eq(
+        world->task->result.reason, "its worker process was killed by SIGSEGV in `create`");
+    cr_assert_eq(world->task->result.failed_at.offset, -1);
     end(world);
     world = begin("trial", &fail, 1);
     world_start(world);
     world_run_job(world, TASK_CREATE);
-    cr_assert_eq(world->task->status, TASK_FAILED);
-    cr_assert_str_eq(world->task->reason, "`create` gave up: create has failed");
+    cr_assert_eq(world->task->result.status, TASK_FAILED);
+    cr_assert_str_eq(world->task->result.reason, "`create` gave up: create has failed");
     end(world);
 }
 
@@ -326,13 +329,13 @@ TEST(worker_process, a_copy_lives_and_dies_alone)
     second->process = process;
     produce(first, 0, "one");
     world_start(first);
-    cr_assert_eq(world_step(first, 1), TASK_SEALED, "%s", first->task->reason);
+    cr_assert_eq(world_step(first, 1), TASK_SEALED, "%s", first->task->result.reason);
     produce(second, 0, "segv");
     world_start(second);
     cr_assert_eq(world_step(second, 1), TASK_LOST);
-    cr_assert(strstr(second->task->reason, "SIGSEGV"), "%s", second->task->reason);
+    cr_assert(strstr(second->task->result.reason, "SIGSEGV"), "%s", second->task->result.reason);
     produce(first, 0, "two");
-    cr_assert_eq(world_step(first, 1), TASK_SEALED, "%s", first->task->reason);
+    cr_assert_eq(world_step(first, 1), TASK_SEALED, "%s", first->task->result.reason);
     end(first);
     end(second);
 }

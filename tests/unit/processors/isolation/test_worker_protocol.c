@@ -87,25 +87,24 @@ TEST(worker_protocol, sends_the_configuration)
     out_done(&sent);
 }
 
-/* Everything that the loop sets in a task must arrive in the worker's task. */
-TEST(worker_protocol, sends_what_the_loop_sets)
+TEST(worker_protocol, sends_the_request)
 {
     struct pair pair;
     enum task_job job;
     pair_begin(&pair);
     struct task_skip skip = { { 17, 1, 0 }, true, "it killed the process" };
-    struct task *from = pair.broker, *to = pair.worker;
+    struct task_request *from = task_request(pair.broker), *to = task_request(pair.worker);
     from->now_ms = 5;
     from->advance_to = 6;
     from->write_batch_bytes = 7000;
     from->write_batch_bytes_max = 8000;
     from->inputs[1].active = false;
     from->targets[2].size_max = 999;
-    from->stores[3].log_next = 1234;
+    from->log_next[3] = 1234;
     from->skips = &skip;
     from->skip_count = 1;
     pair.message.len = 0;
-    message_run_write(from, TASK_RESTORE, &pair.message);
+    message_run_write(3, TASK_RESTORE, from, &pair.message);
     struct bytes fields = bytes_of(pair.message.data + 8, pair.message.len - 8);
     for (size_t len = 0; len < fields.len; len++) {
         struct cursor cut = cursor_of(bytes_of(fields.data, len));
@@ -118,7 +117,7 @@ TEST(worker_protocol, sends_what_the_loop_sets)
     cr_assert(to->write_batch_bytes == 7000 && to->write_batch_bytes_max == 8000);
     cr_assert(to->inputs[0].active && !to->inputs[1].active);
     cr_assert_eq(to->targets[2].size_max, 999);
-    cr_assert_eq(to->stores[3].log_next, 1234);
+    cr_assert_eq(to->log_next[3], 1234);
     cr_assert_eq(to->skip_count, 1);
     cr_assert_eq(to->skips[0].place.offset, 17);
     cr_assert(to->skips[0].dead);

@@ -7,94 +7,94 @@
 
 static void unknown_status(struct task *task)
 {
-    task->status = TASK_LOST;
+    task->result.status = TASK_LOST;
 }
 static void earlier_watermark(struct task *task)
 {
-    task->watermark = 1;
+    task->result.progress.watermark = 1;
 }
 static void endless_watermark(struct task *task)
 {
-    task->watermark = INT64_MAX;
+    task->result.progress.watermark = INT64_MAX;
 }
 static void unsent_record(struct task *task)
 {
-    task->failed_at = (struct task_place){ 100000, 1, 0 };
+    task->result.failed_at = (struct task_place){ 100000, 1, 0 };
 }
 static void unknown_topic(struct task *task)
 {
-    task->batches[0].target = 99;
+    task->result.batches[0].target = 99;
 }
 static void missing_partition(struct task *task)
 {
-    task->batches[0].partition = 2;
+    task->result.batches[0].partition = 2;
 }
 static void negative_partition(struct task *task)
 {
-    task->batches[0].partition = -1;
+    task->result.batches[0].partition = -1;
 }
 static void changelog_of_another_task(struct task *task)
 {
     size_t i = 0;
-    while (task->batches[i].target < task_target_changelog(task, 0) ||
-           task->batches[i].target == task_target_dead_letters(task))
+    while (task->result.batches[i].target < task_target_changelog(task, 0) ||
+           task->result.batches[i].target == task_target_dead_letters(task))
         i++;
-    task->batches[i].partition = 1;
+    task->result.batches[i].partition = 1;
 }
 static void long_batch(struct task *task)
 {
-    task->batches[task->batch_count - 1].len++;
+    task->result.batches[task->result.batch_count - 1].len++;
 }
 static void missing_batch(struct task *task)
 {
-    task->batch_count--;
+    task->result.batch_count--;
 }
 static void flipped_bit(struct task *task)
 {
-    task->sealed.data[task->batches[0].len - 1] ^= 1;
+    task->result.sealed.data[task->result.batches[0].len - 1] ^= 1;
 }
 static void control_batch(struct task *task)
 {
-    be_put16(task->sealed.data + BATCH_AT_ATTRIBUTES, BATCH_ATTRIBUTE_CONTROL);
-    batch_set_crc(task->sealed.data);
+    be_put16(task->result.sealed.data + BATCH_AT_ATTRIBUTES, BATCH_ATTRIBUTE_CONTROL);
+    batch_set_crc(task->result.sealed.data);
 }
 static void transaction(struct task *task)
 {
-    be_put16(task->sealed.data + BATCH_AT_ATTRIBUTES, BATCH_ATTRIBUTE_TRANSACTIONAL);
-    batch_set_crc(task->sealed.data);
+    be_put16(task->result.sealed.data + BATCH_AT_ATTRIBUTES, BATCH_ATTRIBUTE_TRANSACTIONAL);
+    batch_set_crc(task->result.sealed.data);
 }
 static void producer(struct task *task)
 {
-    be_put64(task->sealed.data + BATCH_AT_PRODUCER_ID, 4);
-    be_put32(task->sealed.data + BATCH_AT_BASE_SEQUENCE, 0);
-    batch_set_crc(task->sealed.data);
+    be_put64(task->result.sealed.data + BATCH_AT_PRODUCER_ID, 4);
+    be_put32(task->result.sealed.data + BATCH_AT_BASE_SEQUENCE, 0);
+    batch_set_crc(task->result.sealed.data);
 }
 static void wrong_count(struct task *task)
 {
-    be_put32(task->sealed.data + BATCH_AT_COUNT, 1 << 30);
-    batch_set_crc(task->sealed.data);
+    be_put32(task->result.sealed.data + BATCH_AT_COUNT, 1 << 30);
+    batch_set_crc(task->result.sealed.data);
 }
 static void no_checkpoint(struct task *task)
 {
-    task->checkpoint.len = 0;
+    task->result.checkpoint.len = 0;
 }
 static void damaged_checkpoint(struct task *task)
 {
-    task->checkpoint.len--;
+    task->result.checkpoint.len--;
 }
 static void idle_with_batches(struct task *task)
 {
-    task->status = TASK_IDLE;
+    task->result.status = TASK_IDLE;
 }
 static void renamed_counter(struct task *task)
 {
-    mem_free(task->metrics[0].name);
-    task->metrics[0].name = mem_strdup("other");
+    mem_free(task->result.metrics[0].name);
+    task->result.metrics[0].name = mem_strdup("other");
 }
 static void missing_counter(struct task *task)
 {
-    mem_free(task->metrics[0].name);
-    task->metric_count = 0;
+    mem_free(task->result.metrics[0].name);
+    task->result.metric_count = 0;
 }
 
 /* ---- one change in the checkpoint ------------------------------------------------------------ */
@@ -105,7 +105,7 @@ static void wrong_number(struct task_checkpoint *checkpoint)
 }
 static void fewer_records(struct task_checkpoint *checkpoint)
 {
-    checkpoint->records = 1;
+    checkpoint->counters.records = 1;
 }
 static void unknown_window(struct task_checkpoint *checkpoint)
 {
@@ -197,12 +197,12 @@ static const struct spoiled {
 
 static void change_checkpoint(struct task *task, void (*change)(struct task_checkpoint *))
 {
-    struct out old = task->checkpoint;
+    struct out old = task->result.checkpoint;
     struct task_checkpoint checkpoint;
     cr_assert_eq(task_checkpoint_read(bytes_of(old.data, old.len), &checkpoint), 0);
     change(&checkpoint);
-    task->checkpoint = (struct out){ 0 };
-    task_checkpoint_write(&checkpoint, &task->checkpoint);
+    task->result.checkpoint = (struct out){ 0 };
+    task_checkpoint_write(&checkpoint, &task->result.checkpoint);
     task_checkpoint_done(&checkpoint);
     out_done(&old);
 }
@@ -232,7 +232,7 @@ TEST(worker_result, refuses_each_invalid_part)
         const char *fault = pair_accept(&pair);
         cr_assert(fault && strstr(fault, spoiled[i].fault), "%zu: expected '%s', got '%s'", i,
             spoiled[i].fault, fault ? fault : "(accepted)");
-        cr_assert_eq(pair.broker->seq, 1);
+        cr_assert_eq(pair.broker->result.progress.seq, 1);
         cr_assert(pair.broker->inputs[1].reader.position <= PAIR_RECORDS);
         pair_end(&pair);
     }
@@ -242,33 +242,35 @@ TEST(worker_result, is_stored_in_the_copy_of_the_broker)
 {
     struct pair pair;
     begin_second_step(&pair);
-    (void)snprintf(pair.worker->reason, sizeof(pair.worker->reason), "why");
+    (void)snprintf(pair.worker->result.reason, sizeof(pair.worker->result.reason), "why");
     task_host.log(&pair.worker->handle, MR_LOG_INFO, "a line");
-    pair.worker->failed_at = (struct task_place){ 2 * PAIR_RECORDS - 1, 1, 0 };
+    pair.worker->result.failed_at = (struct task_place){ 2 * PAIR_RECORDS - 1, 1, 0 };
     pair_answer(&pair);
     cr_assert_null(pair_accept(&pair));
     const struct task *from = pair.worker, *to = pair.broker;
-    cr_assert_eq(to->status, TASK_SEALED);
-    cr_assert_str_eq(to->reason, "why");
-    cr_assert_eq(to->failed_at.offset, 2 * PAIR_RECORDS - 1);
-    cr_assert_eq(to->line_count, 1);
-    cr_assert_str_eq(to->lines[0].text, "a line");
-    cr_assert_eq(to->metrics[0].value, 1);
-    cr_assert_eq(to->watermark, from->watermark);
-    cr_assert_eq(to->next_due, from->next_due);
-    cr_assert_eq(memcmp(&to->counters, &from->counters, sizeof(to->counters)), 0);
-    cr_assert(from->counters.records > 2 * PAIR_RECORDS);
-    cr_assert_eq(to->batch_count, from->batch_count);
-    for (size_t i = 0; i < to->batch_count; i++)
-        cr_assert(to->batches[i].target == from->batches[i].target &&
-                  to->batches[i].partition == from->batches[i].partition &&
-                  to->batches[i].count == from->batches[i].count &&
-                  to->batches[i].at == from->batches[i].at &&
-                  to->batches[i].len == from->batches[i].len);
-    cr_assert(bytes_equal(bytes_of(to->checkpoint.data, to->checkpoint.len),
-        bytes_of(from->checkpoint.data, from->checkpoint.len)));
-    cr_assert(bytes_equal(
-        bytes_of(to->sealed.data, to->sealed.len), bytes_of(from->sealed.data, from->sealed.len)));
+    cr_assert_eq(to->result.status, TASK_SEALED);
+    cr_assert_str_eq(to->result.reason, "why");
+    cr_assert_eq(to->result.failed_at.offset, 2 * PAIR_RECORDS - 1);
+    cr_assert_eq(to->result.line_count, 1);
+    cr_assert_str_eq(to->result.lines[0].text, "a line");
+    cr_assert_eq(to->result.metrics[0].value, 1);
+    cr_assert_eq(to->result.progress.watermark, from->result.progress.watermark);
+    cr_assert_eq(to->result.next_due, from->result.next_due);
+    cr_assert_eq(memcmp(&to->result.progress.counters, &from->result.progress.counters,
+                     sizeof(to->result.progress.counters)),
+        0);
+    cr_assert(from->result.progress.counters.records > 2 * PAIR_RECORDS);
+    cr_assert_eq(to->result.batch_count, from->result.batch_count);
+    for (size_t i = 0; i < to->result.batch_count; i++)
+        cr_assert(to->result.batches[i].target == from->result.batches[i].target &&
+                  to->result.batches[i].partition == from->result.batches[i].partition &&
+                  to->result.batches[i].count == from->result.batches[i].count &&
+                  to->result.batches[i].at == from->result.batches[i].at &&
+                  to->result.batches[i].len == from->result.batches[i].len);
+    cr_assert(bytes_equal(bytes_of(to->result.checkpoint.data, to->result.checkpoint.len),
+        bytes_of(from->result.checkpoint.data, from->result.checkpoint.len)));
+    cr_assert(bytes_equal(bytes_of(to->result.sealed.data, to->result.sealed.len),
+        bytes_of(from->result.sealed.data, from->result.sealed.len)));
     pair_end(&pair);
 }
 
@@ -279,9 +281,11 @@ TEST(worker_result, refuses_all_wrong_lengths)
     pair_answer(&pair);
     struct out message = pair.message;
     for (size_t len = 0; len < message.len; len++) {
-        for (; pair.broker->line_count; pair.broker->line_count--)
-            mem_free(pair.broker->lines[pair.broker->line_count - 1].text);
-        cr_assert(result_accept(pair.broker, TASK_STEP, bytes_of(message.data, len)), "%zu", len);
+        for (; pair.broker->result.line_count; pair.broker->result.line_count--)
+            mem_free(pair.broker->result.lines[pair.broker->result.line_count - 1].text);
+        cr_assert(result_accept(pair.broker, TASK_STEP, bytes_of(message.data, len),
+                      &pair.broker->compressor),
+            "%zu", len);
     }
     *out_add(&pair.message, 1) = 0;
     cr_assert(pair_accept(&pair), "one byte more");

@@ -19,7 +19,7 @@ static inline struct world *begin_with_one_partition(const mr_processor *process
     struct world *world = begin_with(processor);
     world_start(world);
     for (int i = 1; i < WORLD_PARTITIONS; i++)
-        world->task->inputs[i].active = false;
+        world->task->request.inputs[i].active = false;
     return world;
 }
 

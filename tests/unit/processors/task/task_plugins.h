@@ -78,7 +78,7 @@ static inline void step_all(struct world *world)
 {
     while (world_step(world, 100) == TASK_SEALED)
         world_commit(world);
-    cr_assert_eq(world->task->status, TASK_IDLE, "%s", world->task->reason);
+    cr_assert_eq(world->task->result.status, TASK_IDLE, "%s", world->task->result.reason);
 }
 
 static inline void produce_one(struct world *world, int partition, int64_t ts, const char *value)

@@ -13,7 +13,7 @@
 #include <stdio.h>
 
 #include "processors/isolation/worker_process.h"
-#include "processors/task/task.h"
+#include "processors/task/task_internal.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/random.h"
 #include "tests/test.h"
@@ -147,7 +147,7 @@ static inline void world_restore(struct world *world)
         }
     }
     world_run_job(world, TASK_RESTORE);
-    cr_assert_eq(task->status, TASK_IDLE, "%s", task->reason);
+    cr_assert_eq(task->result.status, TASK_IDLE, "%s", task->result.reason);
     task_release_chunks(task);
 }
 
@@ -164,7 +164,7 @@ static inline void world_start(struct world *world)
         struct task_checkpoint_input fresh = task_checkpoint_input_new(0);
         bool apart = world->settings.input_count > 1;
         fresh.first_end = world->inputs[i].end_offset;
-        (void)task_add_input(task, apart ? (uint16_t)i : 0, apart ? 0 : i, world_uuid(1),
+        task_add_input(task, apart ? (uint16_t)i : 0, apart ? 0 : i, world_uuid(1),
             checkpoint.input_count ? &checkpoint.inputs[i] : &fresh);
         if (!checkpoint.input_count)
             continue;
@@ -174,12 +174,12 @@ static inline void world_start(struct world *world)
             batch++;
         world->fed[i] = batch;
     }
-    for (size_t i = 0; i < task->target_count; i++) {
-        task->targets[i].partitions = world->target_partitions;
-        task->targets[i].size_max = 1 << 20;
+    for (size_t i = 0; i < task->request.target_count; i++) {
+        task->request.targets[i].partitions = world->target_partitions;
+        task->request.targets[i].size_max = 1 << 20;
     }
     if (checkpoint.input_count) {
-        cr_assert_eq(task_apply_checkpoint(task, &checkpoint), 0, "%s", task->reason);
+        cr_assert_eq(task_apply_checkpoint(task, &checkpoint), 0, "%s", task->result.reason);
         world_restore(world);
     } else {
         memset(world->fed, 0, sizeof(world->fed));
@@ -225,13 +225,13 @@ static inline void world_end(struct world *world)
 static inline void world_commit(struct world *world)
 {
     struct task *task = world->task;
-    for (size_t i = 0; i < task->batch_count; i++) {
-        const struct sealed_batch *batch = &task->batches[i];
+    for (size_t i = 0; i < task->result.batch_count; i++) {
+        const struct sealed_batch *batch = &task->result.batches[i];
         world_log_add(&world->targets[batch->target][batch->partition],
-            task->sealed.data + batch->at, batch->len);
+            task->result.sealed.data + batch->at, batch->len);
     }
     world->checkpoint.len = 0;
-    out_bytes(&world->checkpoint, task->checkpoint.data, task->checkpoint.len);
+    out_bytes(&world->checkpoint, task->result.checkpoint.data, task->result.checkpoint.len);
     world->write_batches++;
 }
 
@@ -248,20 +248,20 @@ static inline enum task_status world_step(struct world *world, size_t most)
         if (give) {
             world_give(world, &task->inputs[i].reader, &world->inputs[i], world->fed[i],
                 world->fed[i] + give);
-            task->inputs[i].active = true;
+            task->request.inputs[i].active = true;
         }
         world->fed[i] += give;
-        task->inputs[i].stored = !world->live && world->fed[i] < world->inputs[i].count;
+        task->request.inputs[i].stored = !world->live && world->fed[i] < world->inputs[i].count;
     }
     for (size_t i = 0; i < world->settings.store_count; i++)
-        task->stores[i].log_next = world->targets[task_target_changelog(task, i)][0].end_offset;
-    task->now_ms = 1000;
-    task->skips = world->skips;
-    task->skip_count = world->skip_count;
+        task->request.log_next[i] = world->targets[task_target_changelog(task, i)][0].end_offset;
+    task->request.now_ms = 1000;
+    task->request.skips = world->skips;
+    task->request.skip_count = world->skip_count;
     world_run_job(world, TASK_STEP);
     world->steps++;
     task_release_chunks(task);
-    return task->status;
+    return task->result.status;
 }
 
 static inline bool world_all_fed(const struct world *world)
@@ -293,7 +293,7 @@ static inline void world_run(struct world *world)
             world_kill(world);
             world_start(world);
             world->crashed++;
-        } else if (status == TASK_IDLE && !world->task->more && world_all_fed(world)) {
+        } else if (status == TASK_IDLE && !world->task->result.more && world_all_fed(world)) {
             return;
         }
     }

@@ -22,7 +22,7 @@ static struct texts run_busy(
     world->codecs = codecs;
     produce_random(world, data_seed, disorder);
     world_run(world);
-    cr_assert_neq(world->task->status, TASK_FAILED, "%s", world->task->reason);
+    cr_assert_neq(world->task->result.status, TASK_FAILED, "%s", world->task->result.reason);
     struct texts texts = {
         .out = world_text(world, 0),
         .dead = world_text(world, task_target_dead_letters(world->task)),
@@ -184,7 +184,7 @@ TEST(task, create_has_no_effects)
     struct world *world = begin_with(&processor);
     world_produce(world, 0, &record, 1);
     world_run(world);
-    cr_assert_eq(world->task->status, TASK_FAILED);
+    cr_assert_eq(world->task->result.status, TASK_FAILED);
     end_world(world);
 }
 
@@ -237,8 +237,9 @@ TEST(task, limits_the_memory_of_stores)
     world_begin(world, &processor, &small, 1, 1);
     world_produce(world, 0, records, 10);
     world_run(world);
-    cr_assert_eq(world->task->status, TASK_FAILED);
-    cr_assert(strstr(world->task->reason, "state.bytes.max"), "%s", world->task->reason);
+    cr_assert_eq(world->task->result.status, TASK_FAILED);
+    cr_assert(
+        strstr(world->task->result.reason, "state.bytes.max"), "%s", world->task->result.reason);
     end_world(world);
 }
 
@@ -343,13 +344,13 @@ TEST(task, headers_configuration_scans_log_and_counters)
     struct world *world = begin_with(&processor);
     world_produce(world, 0, records, ARRAY_COUNT(records));
     world_start(world);
-    cr_assert_eq(world_step(world, 9), TASK_SEALED, "%s", world->task->reason);
+    cr_assert_eq(world_step(world, 9), TASK_SEALED, "%s", world->task->result.reason);
     world_commit(world);
     world_expect(world, 0,
         "0 0 5000 hello=1 {h:1} {more:2}\n0 1 1 c=3\n0 2 5000 hello=1 {h:1} {more:2}\n0 3 2 c=3\n"
         "0 4 5000 hello=1 {h:1} {more:2}\n0 5 3 b=2\n0 6 3 c=3\n");
-    cr_assert_eq(world->task->line_count, 3);
-    cr_assert_eq(world->task->metrics[0].value, 6);
+    cr_assert_eq(world->task->result.line_count, 3);
+    cr_assert_eq(world->task->result.metrics[0].value, 6);
     world_expect(world, task_target_changelog(world->task, 1),
         "0 0 1000 c=3\n0 1 1000 a=1\n0 2 "
         "1000 b=2\n");
@@ -365,8 +366,9 @@ TEST(task, damaged_input_fails_with_its_offset)
     world_produce(world, 2, records, 2);
     world->inputs[2].bytes.data[world->inputs[2].at[1] + BATCH_HEADER_SIZE] = 0xff;
     world_run(world);
-    cr_assert_eq(world->task->status, TASK_FAILED);
-    cr_assert_str_eq(world->task->reason, "input in-2: the record batch at offset 2 is damaged");
+    cr_assert_eq(world->task->result.status, TASK_FAILED);
+    cr_assert_str_eq(
+        world->task->result.reason, "input in-2: the record batch at offset 2 is damaged");
     end_world(world);
 }
 
@@ -380,10 +382,10 @@ TEST(task, refuses_state_that_differs_from_the_declaration)
     struct world *world = begin_with(&processor);
     world_start(world);
     cr_assert_eq(task_apply_checkpoint(world->task, &checkpoint), -EINVAL);
-    cr_assert(strstr(world->task->reason, "version 2"), "%s", world->task->reason);
+    cr_assert(strstr(world->task->result.reason, "version 2"), "%s", world->task->result.reason);
     was.name = bytes_text("gone");
     cr_assert_eq(task_apply_checkpoint(world->task, &checkpoint), -EINVAL);
-    cr_assert(strstr(world->task->reason, "'gone', which is no longer declared"));
+    cr_assert(strstr(world->task->result.reason, "'gone', which is no longer declared"));
     was.name = bytes_text("sums");
     was.version = 1;
     cr_assert_eq(task_apply_checkpoint(world->task, &checkpoint), 0);

@@ -21,12 +21,12 @@ static void write_one(struct out *out)
     };
     struct task_checkpoint checkpoint = { .seq = 5,
         .watermark = -1,
-        .records = 1,
-        .emitted = 2,
-        .late = 3,
-        .dropped = 4,
-        .dead = 5,
-        .ahead = 6,
+        .counters.records = 1,
+        .counters.emitted = 2,
+        .counters.late = 3,
+        .counters.dropped = 4,
+        .counters.dead = 5,
+        .counters.ahead = 6,
         .emitting = true,
         .emitting_store = 1,
         .emitting_end = 99,
@@ -45,9 +45,9 @@ TEST(task_checkpoint, round_trips)
     write_one(&out);
     cr_assert_eq(task_checkpoint_read(bytes_of(out.data, out.len), &checkpoint), 0);
     cr_assert_eq(checkpoint.seq, 5);
-    cr_assert_eq(checkpoint.dead, 5);
+    cr_assert_eq(checkpoint.counters.dead, 5);
     cr_assert_eq(checkpoint.emitting_rows_done, 256);
-    cr_assert_eq(checkpoint.ahead, 6);
+    cr_assert_eq(checkpoint.counters.ahead, 6);
     cr_assert_eq(checkpoint.inputs[0].time.order.seq, 7);
     cr_assert_eq(checkpoint.inputs[0].time.clock.unconfirmed, 90000);
     cr_assert_eq(checkpoint.inputs[0].time.log_clock.unconfirmed, 80000);
@@ -84,8 +84,8 @@ TEST(task_checkpoint, reads_version_1)
     le_put32(out_add(&out, 4), 0);
     cr_assert_eq(task_checkpoint_read(bytes_of(out.data, out.len), &checkpoint), 0);
     cr_assert_eq(checkpoint.watermark, 4000);
-    cr_assert_eq(checkpoint.dead, 50);
-    cr_assert_eq(checkpoint.ahead, 0);
+    cr_assert_eq(checkpoint.counters.dead, 50);
+    cr_assert_eq(checkpoint.counters.ahead, 0);
     const struct task_checkpoint_input *input = &checkpoint.inputs[0];
     cr_assert_eq(input->position, 100);
     cr_assert_eq(input->time.clock.time, 5000);

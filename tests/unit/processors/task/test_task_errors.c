@@ -145,9 +145,9 @@ TEST(task_errors, mistakes_of_a_plugin_fail_it_with_a_reason)
         struct world *world = begin_with(&processor);
         world_produce(world, 0, records, ARRAY_COUNT(records));
         world_run(world);
-        cr_assert_eq(world->task->status, TASK_FAILED, "%s", wrongs[i].reason);
-        cr_assert(strstr(world->task->reason, wrongs[i].reason), "case %zu: '%s' is not in '%s'", i,
-            wrongs[i].reason, world->task->reason);
+        cr_assert_eq(world->task->result.status, TASK_FAILED, "%s", wrongs[i].reason);
+        cr_assert(strstr(world->task->result.reason, wrongs[i].reason),
+            "case %zu: '%s' is not in '%s'", i, wrongs[i].reason, world->task->result.reason);
         cr_assert_eq(world->write_batches, 0);
         cr_assert_eq(world->task->inputs[0].reader.position, 0);
         end_world(world);
@@ -186,12 +186,12 @@ TEST(task_errors, a_merge_that_fails_when_a_window_closes_fails_the_processor)
     struct world *world = begin_with(&processor);
     world_start(world);
     for (int i = 1; i < WORLD_PARTITIONS; i++)
-        world->task->inputs[i].active = false;
+        world->task->request.inputs[i].active = false;
     world_produce(world, 0, records, ARRAY_COUNT(records));
     world_run(world);
-    cr_assert_eq(world->task->status, TASK_FAILED);
-    cr_assert(strstr(world->task->reason, "`merge` of store 'accs' has failed"), "%s",
-        world->task->reason);
+    cr_assert_eq(world->task->result.status, TASK_FAILED);
+    cr_assert(strstr(world->task->result.reason, "`merge` of store 'accs' has failed"), "%s",
+        world->task->result.reason);
     end_world(world);
 }
 
@@ -300,14 +300,14 @@ TEST(task_errors, on_error_decides_about_each_kind_of_bad_record)
             const struct task *task = world->task;
             char *dead = world_text(world, task_target_dead_letters(task));
             if (mode == 0) {
-                cr_assert_eq(task->status, TASK_FAILED, "%s", bad);
-                cr_assert(strstr(task->reason, faults[i].reason), "%s", task->reason);
-                cr_assert(strstr(task->reason, "(record in-0 at offset 1); with on.error="));
-                cr_assert_eq(task->failed_at.offset, 1);
+                cr_assert_eq(task->result.status, TASK_FAILED, "%s", bad);
+                cr_assert(strstr(task->result.reason, faults[i].reason), "%s", task->result.reason);
+                cr_assert(strstr(task->result.reason, "(record in-0 at offset 1); with on.error="));
+                cr_assert_eq(task->result.failed_at.offset, 1);
                 /* a record that is too large is tried again in a write batch of its own */
                 cr_assert_eq(world->write_batches, faults[i].kind == 'c');
             } else {
-                cr_assert_neq(task->status, TASK_FAILED, "%s", task->reason);
+                cr_assert_neq(task->result.status, TASK_FAILED, "%s", task->result.reason);
                 world_expect(world, 0, "0 0 1 k1=sum 1\n0 1 2 k3=sum 3\n");
                 cr_assert_eq(task->counters.records, 3);
                 cr_assert_eq(task->counters.emitted, 2);
@@ -390,7 +390,7 @@ TEST(task_errors, on_error_does_not_apply_to_mistakes_of_the_plugin)
         struct world *world = begin_on_error(&processor, i % 2 ? "dead" : "drop", 1);
         world_produce(world, 0, records, ARRAY_COUNT(records));
         world_run(world);
-        cr_assert_eq(world->task->status, TASK_FAILED, "case %zu", i);
+        cr_assert_eq(world->task->result.status, TASK_FAILED, "case %zu", i);
         cr_assert_eq(world->write_batches, 0);
         end_world(world);
     }
@@ -413,10 +413,11 @@ TEST(task_errors, a_fault_in_a_window_fails_the_task)
         produce_one(world, p, 50, "w");
     }
     world_run(world);
-    cr_assert_eq(world->task->status, TASK_FAILED);
-    cr_assert(strstr(world->task->reason, "in `window`, where on.error has no record to skip"),
-        "%s", world->task->reason);
-    cr_assert_eq(world->task->failed_at.offset, -1);
+    cr_assert_eq(world->task->result.status, TASK_FAILED);
+    cr_assert(
+        strstr(world->task->result.reason, "in `window`, where on.error has no record to skip"),
+        "%s", world->task->result.reason);
+    cr_assert_eq(world->task->result.failed_at.offset, -1);
     end_world(world);
 }
 
@@ -437,9 +438,9 @@ TEST(task_errors, names_the_record_that_the_plugin_had_taken)
     struct world *world = begin_with(&processor);
     world_produce(world, 2, records, ARRAY_COUNT(records));
     world_run(world);
-    cr_assert_str_eq(world->task->reason, "`batch` gave up (record in-2 at offset 2)");
-    cr_assert_eq(world->task->failed_at.offset, 2);
-    cr_assert_eq(world->task->failed_at.partition, 2);
+    cr_assert_str_eq(world->task->result.reason, "`batch` gave up (record in-2 at offset 2)");
+    cr_assert_eq(world->task->result.failed_at.offset, 2);
+    cr_assert_eq(world->task->result.failed_at.partition, 2);
     end_world(world);
 }
 
@@ -501,8 +502,9 @@ TEST(task_errors, a_record_with_too_many_headers_is_bad)
         produce_with_headers(world, TASK_EXTRAS_MAX / (int)sizeof(mr_kv) + 1);
         produce_one(world, 0, 4, "b");
         world_run(world);
-        cr_assert_eq(world->task->status == TASK_FAILED, !dead, "%s", world->task->reason);
-        cr_assert_eq(world->task->failed_at.offset, dead ? -1 : 1);
+        cr_assert_eq(
+            world->task->result.status == TASK_FAILED, !dead, "%s", world->task->result.reason);
+        cr_assert_eq(world->task->result.failed_at.offset, dead ? -1 : 1);
         if (dead) {
             cr_assert_eq(world->targets[0][0].end_offset, 4);
             world_expect(world, task_target_dead_letters(world->task),
@@ -510,7 +512,8 @@ TEST(task_errors, a_record_with_too_many_headers_is_bad)
                 "{millrace.reason:the headers of a record take more than 64 MiB} "
                 "{millrace.omitted:value, key, headers}\n");
         } else {
-            cr_assert(strstr(world->task->reason, "the headers of a record take more than 64 MiB"));
+            cr_assert(strstr(
+                world->task->result.reason, "the headers of a record take more than 64 MiB"));
         }
         end_world(world);
     }
@@ -539,8 +542,8 @@ TEST(task_errors, a_dead_letter_omits_what_its_topic_does_not_accept)
         world_produce(world, 0, &record, 1);
         world_start(world);
         uint32_t target = task_target_dead_letters(world->task);
-        world->task->targets[target].size_max = cases[i].size_max;
-        cr_assert_eq(world_step(world, 1), TASK_SEALED, "%s", world->task->reason);
+        world->task->request.targets[target].size_max = cases[i].size_max;
+        cr_assert_eq(world_step(world, 1), TASK_SEALED, "%s", world->task->result.reason);
         world_commit(world);
         char *letter = world_text(world, target);
         cr_assert(strstr(letter, cases[i].start), "%s", letter);
@@ -548,7 +551,7 @@ TEST(task_errors, a_dead_letter_omits_what_its_topic_does_not_accept)
         cr_assert_eq(letter[0] == '\0', i == 3);
         cr_assert_eq(world->task->counters.dead, i < 3);
         cr_assert_eq(world->task->counters.dropped, i == 3);
-        cr_assert_eq(world->task->line_count, i == 3);
+        cr_assert_eq(world->task->result.line_count, i == 3);
         mem_free(letter);
         end_world(world);
     }
@@ -576,9 +579,9 @@ TEST(task_errors, a_record_that_does_not_fit_begins_the_next_write_batch)
     struct world *world = begin_with(&processor);
     world_produce(world, 0, records, ARRAY_COUNT(records));
     world_start(world);
-    world->task->write_batch_bytes_max = 3000000;
+    world->task->request.write_batch_bytes_max = 3000000;
     world_run(world);
-    cr_assert_neq(world->task->status, TASK_FAILED, "%s", world->task->reason);
+    cr_assert_neq(world->task->result.status, TASK_FAILED, "%s", world->task->result.reason);
     cr_assert_eq(world->write_batches, 2);
     cr_assert_eq(world->targets[0][0].end_offset, 9 + 25);
     cr_assert_eq(world->task->counters.emitted, 9 + 25);
@@ -596,10 +599,10 @@ TEST(task_errors, a_dead_letter_that_does_not_fit_begins_the_next_write_batch)
     world_produce(world, 0, records, ARRAY_COUNT(records));
     world_start(world);
     /* Only the limit can end the first write batch. */
-    world->task->write_batch_bytes = 2000000;
-    world->task->write_batch_bytes_max = 1000000;
+    world->task->request.write_batch_bytes = 2000000;
+    world->task->request.write_batch_bytes_max = 1000000;
     world_run(world);
-    cr_assert_neq(world->task->status, TASK_FAILED, "%s", world->task->reason);
+    cr_assert_neq(world->task->result.status, TASK_FAILED, "%s", world->task->result.reason);
     cr_assert_eq(world->write_batches, 2);
     cr_assert_eq(world->targets[task_target_dead_letters(world->task)][0].end_offset, 1);
     cr_assert(world->targets[task_target_dead_letters(world->task)][0].bytes.len > 600000);

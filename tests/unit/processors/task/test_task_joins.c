@@ -126,7 +126,7 @@ TEST(task_joins, find_each_pair_once_also_with_crashes)
         world->random = random_seeded(seed);
         world->crashes = seed > 1;
         world_run(world);
-        cr_assert_neq(world->task->status, TASK_FAILED, "%s", world->task->reason);
+        cr_assert_neq(world->task->result.status, TASK_FAILED, "%s", world->task->result.reason);
         check_joined(output(world), events);
         cr_assert(seed == 1 || world->crashed > 0);
         /* Values are dropped after their time to live. */

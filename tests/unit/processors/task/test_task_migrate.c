@@ -120,7 +120,7 @@ TEST(task_migrate, survives_crashes)
         world->crashes = true;
         produce(world, 0, 100000, "k", "4999");
         size_t before = world->write_batches;
-        world->task->write_batch_bytes = 4096;
+        world->task->request.write_batch_bytes = 4096;
         for (int i = 0; i < 3; i++) {
             (void)world_step(world, 1);
             world_commit(world);
@@ -148,8 +148,8 @@ TEST(task_migrate, a_failure_leaves_the_old_rows)
     new.migrate = give_up;
     replace(world, &new);
     world_run(world);
-    cr_assert_eq(world->task->status, TASK_FAILED);
-    cr_assert_str_eq(world->task->reason, "`migrate` gave up: I can't read this");
+    cr_assert_eq(world->task->result.status, TASK_FAILED);
+    cr_assert_str_eq(world->task->result.reason, "`migrate` gave up: I can't read this");
     new.migrate = migrate;
     replace(world, &new);
     produce(world, 0, 5000, "k", "29");
@@ -196,7 +196,7 @@ TEST(task_migrate, converts_open_windows)
     replace(world, &new);
     world_start(world);
     for (int i = 1; i < WORLD_PARTITIONS; i++)
-        world->task->inputs[i].active = false;
+        world->task->request.inputs[i].active = false;
     produce(world, 0, 113, "k", "a");
     produce(world, 0, 130, "k", "b");
     step_all(world);
@@ -249,7 +249,7 @@ TEST(task_migrate, aligns_accumulators)
     replace(world, &new);
     world_start(world);
     for (int i = 1; i < WORLD_PARTITIONS; i++)
-        world->task->inputs[i].active = false;
+        world->task->request.inputs[i].active = false;
     produce(world, 0, 130, "k", "b");
     step_all(world);
     expect_output(world, "119 a=n 2\n119 bb=n 1\n");
@@ -326,7 +326,7 @@ TEST(task_migrate, merges_the_windows_of_keys)
     replace(world, &new);
     world_start(world);
     for (int i = 1; i < WORLD_PARTITIONS; i++)
-        world->task->inputs[i].active = false;
+        world->task->request.inputs[i].active = false;
     produce(world, 0, 120, "k", "b");
     produce(world, 0, 200, "k", "c");
     step_all(world);

@@ -108,7 +108,7 @@ static char *run(const mr_win_decl *const *windows, uint64_t seed, bool crashes)
     world->crashes = crashes;
     produce_random(world, 1, 12);
     world_run(world);
-    cr_assert_neq(world->task->status, TASK_FAILED, "%s", world->task->reason);
+    cr_assert_neq(world->task->result.status, TASK_FAILED, "%s", world->task->result.reason);
     char *text = world_text(world, 0);
     end_world(world);
     return text;
@@ -266,13 +266,13 @@ static char *run_versions(const mr_win_decl *const *windows, uint64_t seed, size
     world_start(world);
     for (bool ended = false; !ended;) {
         if (write_batch)
-            world->task->write_batch_bytes = write_batch;
+            world->task->request.write_batch_bytes = write_batch;
         enum task_status status = world_step(world, 1 + random_below(&world->random, 2));
-        cr_assert_neq(status, TASK_FAILED, "%s", world->task->reason);
+        cr_assert_neq(status, TASK_FAILED, "%s", world->task->result.reason);
         bool lost = random_chance(&world->random, 1, 8);
         if (status == TASK_SEALED && !lost)
             world_commit(world);
-        ended = status == TASK_IDLE && !world->task->more && world_all_fed(world);
+        ended = status == TASK_IDLE && !world->task->result.more && world_all_fed(world);
         bool replaced = version + 1 < VERSIONS && random_chance(&world->random, 1, 3);
         if (!lost && !replaced)
             continue;

@@ -147,8 +147,8 @@ TEST(task_tables, only_their_topic_changes_them)
     struct world *world = begin_with(&processor);
     produce(world, ORDERS, 10, "a", "b");
     world_run(world);
-    cr_assert_eq(world->task->status, TASK_FAILED);
-    cr_assert(
-        strstr(world->task->reason, "store 'customers' is a table"), "%s", world->task->reason);
+    cr_assert_eq(world->task->result.status, TASK_FAILED);
+    cr_assert(strstr(world->task->result.reason, "store 'customers' is a table"), "%s",
+        world->task->result.reason);
     end_world(world);
 }

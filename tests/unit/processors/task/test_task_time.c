@@ -8,7 +8,7 @@
 
 static void set_inactive(struct world *world, int partition)
 {
-    world->task->inputs[partition].active = false;
+    world->task->request.inputs[partition].active = false;
 }
 
 TEST(task_time, only_active_partitions_hold_back_the_watermark)
@@ -53,14 +53,14 @@ TEST(task_time, advances_the_watermark_when_all_partitions_are_idle)
     step_all(world);
     /* the largest timestamp is 12, so the window up to 10 is closed */
     world_expect(world, 0, "0 0 9 w=first 1\n");
-    cr_assert_eq(world->task->next_due, 20);
-    world->task->advance_to = 19;
+    cr_assert_eq(world->task->result.next_due, 20);
+    world->task->request.advance_to = 19;
     step_all(world);
     cr_assert_eq(world->task->watermark, 19);
-    world->task->advance_to = 20;
+    world->task->request.advance_to = 20;
     step_all(world);
     world_expect(world, 0, "0 0 9 w=first 1\n0 1 19 w=second 1\n");
-    cr_assert_eq(world->task->next_due, INT64_MAX);
+    cr_assert_eq(world->task->result.next_due, INT64_MAX);
     end_world(world);
 }
 
@@ -154,7 +154,7 @@ TEST(task_time, a_wrong_timestamp_does_not_change_the_order)
         if (!split)
             world_produce(world, 0, first, ARRAY_COUNT(first));
         while (world_step(world, 1) == TASK_SEALED || !world_all_fed(world)) {
-            if (world->task->status == TASK_SEALED)
+            if (world->task->result.status == TASK_SEALED)
                 world_commit(world);
         }
         cr_assert_str_eq(letters(world), "abcdefg", "'%s'", letters(world));
@@ -179,8 +179,8 @@ TEST(task_time, a_wrong_timestamp_makes_no_other_record_late)
     /* INT64_MAX / 2 is not a valid time, so these records are late */
     cr_assert_eq(world->task->counters.late, WORLD_PARTITIONS);
     cr_assert_eq(world->task->counters.ahead, 2 * WORLD_PARTITIONS);
-    cr_assert_eq(world->task->line_count, 1);
-    cr_assert_str_eq(world->task->lines[0].text,
+    cr_assert_eq(world->task->result.line_count, 1);
+    cr_assert_str_eq(world->task->result.lines[0].text,
         "in-0 at offset 0 has the time 253402300799000, more than time.jump.max after the records "
         "around it, and does not advance the time");
     world_commit(world);
@@ -250,7 +250,7 @@ TEST(task_time, closes_windows_before_they_take_too_much_memory)
         world_produce(world, i / 100 % 3, records, 100);
     }
     world_run(world);
-    cr_assert_eq(world->task->status, TASK_IDLE, "%s", world->task->reason);
+    cr_assert_eq(world->task->result.status, TASK_IDLE, "%s", world->task->result.reason);
     cr_assert_eq(world->task->counters.records, KEYS);
     cr_assert_eq(world->task->counters.late, 0);
     int64_t rows = world->targets[0][0].end_offset + world->targets[0][1].end_offset;

@@ -142,9 +142,9 @@ TEST(task_timers, are_called_up_to_the_last_window_when_the_input_ends)
     produce(world, 0, 5, "k", "v");
     produce(world, 0, 25, "k", "w");
     world_run(world);
-    world->task->finish = true;
+    world->task->request.finish = true;
     step_all(world);
-    cr_assert(world->task->finished);
+    cr_assert(world->task->result.finished);
     expect_output(world, "5 k=record 5\n9 v=window 10\n10 k=timer 10\n17 k=timer 17\n"
                          "24 k=timer 24\n25 k=record 25\n29 w=window 30\n30 k=timer 30\n"
                          "30 end=end 30\n");
@@ -195,6 +195,6 @@ TEST(task_timers, follow_the_wall_clock_on_request)
     produce(world, 0, 1001, "future", "");
     world_run(world);
     expect_output(world, "999 past=999\n");
-    cr_assert_eq(world->task->next_wall_ms, 1001);
+    cr_assert_eq(world->task->result.next_wall_ms, 1001);
     end_world(world);
 }

@@ -1,0 +1,137 @@
+/* Runs a task, without I/O. See task_loop.h. */
+#include "processors/loop/task_loop.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "protocol/base/mem.h"
+#include "protocol/base/numbers.h"
+#include "storage/platform/clock.h"
+
+enum { LINE_SIZE = 2048 };
+
+void task_loop_init(struct task_loop *loop, const struct task_settings *settings, int32_t index,
+    struct task_logger logger)
+{
+    struct task *task = task_create(settings, index);
+    *loop = (struct task_loop){ .task = task,
+        .request = task_request(task),
+        .result = task_result(task),
+        .logger = logger,
+        .step_needed = true,
+        .quiet_since_ns = -1 };
+}
+
+void task_loop_done(struct task_loop *loop)
+{
+    for (size_t i = 0; loop->task && i < loop->request->input_count; i++) {
+        if (loop->inputs[i].writers)
+            writers_done(loop->inputs[i].writers);
+        mem_free(loop->inputs[i].writers);
+    }
+    mem_free(loop->inputs);
+    task_destroy(loop->task);
+    *loop = (struct task_loop){ 0 };
+}
+
+/* ---- inputs ---------------------------------------------------------------------------------- */
+
+struct writers *task_loop_add_input(struct task_loop *loop, uint16_t input, int32_t partition,
+    struct uuid topic, const struct task_checkpoint_input *saved)
+{
+    size_t i = loop->request->input_count;
+    task_add_input(loop->task, input, partition, topic, saved);
+    loop->inputs = mem_realloc(loop->inputs, (i + 1) * sizeof(*loop->inputs));
+    loop->inputs[i] = (struct task_loop_input){
+        .writers = loop->request->inputs[i].internal ? mem_zalloc(1, sizeof(struct writers)) : NULL,
+        .behind_since_ns = -1,
+    };
+    return loop->inputs[i].writers;
+}
+
+bool task_loop_has_room(const struct task_loop *loop, size_t input, size_t bytes)
+{
+    return task_bytes_held(loop->task, input) < bytes ||
+           task_chunks_held(loop->task, input) < TASK_LOOP_CHUNKS;
+}
+
+void task_loop_add_chunk(struct task_loop *loop, size_t input, struct task_chunk chunk)
+{
+    task_add_chunk(loop->task, input, chunk);
+    loop->step_needed = true;
+}
+
+bool task_loop_update_input(struct task_loop *loop, size_t input, struct input_reading reading)
+{
+    struct task_request_input *given = &loop->request->inputs[input];
+    int64_t position = loop->result->progress.inputs[input].position;
+    bool empty = !reading.queued && !task_chunks_held(loop->task, input);
+    if (loop->inputs[input].writers)
+        writers_pass(loop->inputs[input].writers, empty ? reading.next_offset : position);
+    if (empty)
+        given->skip_to = int64_max(given->skip_to, reading.next_offset);
+    loop->step_needed |= given->stored && !reading.stored; /* the task may have waited for more */
+    given->stored = reading.stored;
+    loop->inputs[input].consumed = empty && !reading.stored;
+    return given->skip_to > position;
+}
+
+bool task_loop_has_read_tables(const struct task_loop *loop)
+{
+    const struct task_checkpoint *progress = &loop->result->progress;
+    for (size_t i = 0; i < progress->input_count; i++) {
+        if (progress->inputs[i].position < progress->inputs[i].first_end)
+            return false;
+    }
+    return true;
+}
+
+/* ---- jobs ------------------------------------------------------------------------------------ */
+
+PRINTF_LIKE(3, 4)
+static void log_line(const struct task_loop *loop, enum log_level level, const char *format, ...)
+{
+    char text[LINE_SIZE];
+    va_list args;
+    va_start(args, format);
+    (void)vsnprintf(text, sizeof(text), format, args);
+    va_end(args);
+    loop->logger.write(loop->logger.context, level, text);
+}
+
+void task_loop_begin_step(struct task_loop *loop, int64_t wall_ms)
+{
+    loop->request->now_ms = wall_ms;
+    loop->step_needed = false;
+}
+
+void task_loop_end_job(struct task_loop *loop)
+{
+    static const enum log_level levels[] = { LOG_ERROR, LOG_WARNING, LOG_INFO, LOG_DEBUG };
+    const struct task_result *result = loop->result;
+    task_release_chunks(loop->task);
+    for (size_t i = 0; i < result->line_count; i++) {
+        size_t level = (size_t)result->lines[i].level;
+        log_line(loop, level < ARRAY_COUNT(levels) ? levels[level] : LOG_INFO, ": %s",
+            result->lines[i].text);
+    }
+    if (result->lines_lost)
+        log_line(loop, LOG_WARNING, " logged %llu more lines, which are dropped",
+            (unsigned long long)result->lines_lost);
+}
+
+enum task_status task_loop_end_step(struct task_loop *loop, int64_t now_ns)
+{
+    const struct task_result *result = loop->result;
+    loop->step_needed |= result->more || result->status == TASK_RETRY;
+    if (result->status != TASK_RETRY) {
+        loop->retry_ms = 0;
+        return result->status;
+    }
+    loop->retry_ms =
+        int64_min(loop->retry_ms ? 2 * loop->retry_ms : TASK_LOOP_RETRY_MS, TASK_LOOP_RETRY_MAX_MS);
+    loop->not_before_ns = clock_after_ms(now_ns, loop->retry_ms);
+    log_line(
+        loop, LOG_WARNING, ": %s; retrying in %lld ms", result->reason, (long long)loop->retry_ms);
+    return TASK_RETRY;
+}

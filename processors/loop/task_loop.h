@@ -1,0 +1,96 @@
+/*
+ * task_loop.h - runs a task: adds chunks, decides when a step is needed, and takes its result.
+ *
+ * The loop has no I/O, clock or thread, so the broker and a Kafka cluster follow the same rules.
+ * Its owner reads the inputs, runs the jobs and commits:
+ *
+ *     task_loop_add_chunk, task_loop_update_input    what was read, and what is left to read
+ *     activity_update, activity_wall_timer           how time advances (activity.h)
+ *     task_loop_step_is_due, task_loop_begin_step
+ *     task_run or worker_process_run                 on any thread
+ *     task_loop_end_job, task_loop_end_step          then commit a sealed write batch
+ *
+ * No job of the task may be running during a call, except where a comment allows it.
+ */
+#ifndef PROCESSORS_LOOP_TASK_LOOP_H
+#define PROCESSORS_LOOP_TASK_LOOP_H
+
+#include "processors/loop/writers.h"
+#include "processors/task/task.h"
+#include "storage/platform/platform.h"
+
+enum {
+    TASK_LOOP_RETRY_MS = 100, /* delay after the first MR_RETRY; each further one doubles it */
+    TASK_LOOP_RETRY_MAX_MS = 30000,
+    /* An input can always take this many chunks: the task may need the first record of the second
+     * one to confirm a timestamp. */
+    TASK_LOOP_CHUNKS = 2,
+};
+
+/* Where log lines go. `text` is meant to follow the name of the processor, without a space. */
+struct task_logger {
+    void (*write)(void *context, enum log_level level, const char *text);
+    void *context;
+};
+
+struct task_loop_input {
+    struct writers *writers; /* of an internal topic; otherwise NULL */
+    bool consumed;           /* all records are processed */
+    bool advanced;           /* records were processed since behind_since_ns was updated */
+    int64_t behind_since_ns; /* since when it has held the watermark back; -1: it does not */
+};
+
+struct task_loop {
+    struct task *task;
+    struct task_request *request;     /* of the task */
+    const struct task_result *result; /* of the task */
+    struct task_loop_input *inputs;   /* in the order of the request */
+    struct task_logger logger;
+    /* Something has changed since the last step began. The owner can set this, too. */
+    bool step_needed;
+    int64_t not_before_ns; /* earliest start of the next step; the owner can raise it */
+    int64_t retry_ms;      /* the last delay after MR_RETRY; 0: the last step had another result */
+    int64_t
+        quiet_since_ns; /* since when all records of all inputs are processed; -1: some are not */
+};
+
+/* Create the task, as task_create does. */
+void task_loop_init(struct task_loop *loop, const struct task_settings *settings, int32_t index,
+    struct task_logger logger);
+/* Destroy the task. Run TASK_END first. Accepts a zeroed struct. */
+void task_loop_done(struct task_loop *loop);
+/* Add an input, as task_add_input does. Returns its `writers`. */
+struct writers *task_loop_add_input(struct task_loop *loop, uint16_t input, int32_t partition,
+    struct uuid topic, const struct task_checkpoint_input *saved);
+
+/* Return whether an input can take a chunk, if it is to hold about `bytes`. A job may be
+ * running. */
+bool task_loop_has_room(const struct task_loop *loop, size_t input, size_t bytes);
+/* Add the next chunk of an input, as task_add_chunk does. */
+void task_loop_add_chunk(struct task_loop *loop, size_t input, struct task_chunk chunk);
+
+/* How far the owner has read an input. */
+struct input_reading {
+    int64_t next_offset; /* after all that it has read */
+    bool queued;         /* it has read chunks that it has not added yet */
+    bool stored;         /* the partition has records from next_offset on */
+};
+/* Update what the task knows about an input. Offsets that were read but gave no chunk are skipped.
+ * Returns whether the next step will do so; that alone does not make a step needed. */
+bool task_loop_update_input(struct task_loop *loop, size_t input, struct input_reading reading);
+/* Return whether the task has processed the records that its tables had at the first start. */
+bool task_loop_has_read_tables(const struct task_loop *loop);
+
+static inline bool task_loop_step_is_due(const struct task_loop *loop, int64_t now_ns)
+{
+    return loop->step_needed && now_ns >= loop->not_before_ns;
+}
+/* Complete the request for TASK_STEP. */
+void task_loop_begin_step(struct task_loop *loop, int64_t wall_ms);
+/* After each job: release the finished chunks, and log the plugin's lines. */
+void task_loop_end_job(struct task_loop *loop);
+/* After task_loop_end_job for TASK_STEP: decide whether another step is needed, and when. Returns
+ * the status. The owner must handle TASK_SEALED, TASK_FAILED and TASK_LOST. */
+enum task_status task_loop_end_step(struct task_loop *loop, int64_t now_ns);
+
+#endif

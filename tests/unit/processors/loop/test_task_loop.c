@@ -1,0 +1,129 @@
+/* When the loop runs a step, and what it makes of the result. */
+#include "processors/loop/task_loop.h"
+
+#include "storage/platform/clock.h"
+#include "tests/test.h"
+#include "tests/unit/processors/isolation/task_pair.h"
+
+static int verdict;
+
+static int judge_batch(mr_task *task, mr_batch *batch)
+{
+    task->h->log(task, MR_LOG_DEBUG, "called");
+    batch->next = verdict == MR_OK ? batch->n : 1;
+    return verdict;
+}
+
+static const mr_processor judge = { sizeof(judge), MR_P_ONE_TASK, "judge", "1", "", ins, outs,
+    .batch = judge_batch };
+
+struct fixture {
+    struct task_settings settings;
+    struct task_loop loop;
+    struct out log;
+};
+
+static void keep_line(void *context, enum log_level level, const char *text)
+{
+    out_printf(context, "%d%s\n", level, text);
+}
+
+static void begin(struct fixture *fixture)
+{
+    char error[512];
+    struct task_checkpoint_input start = task_checkpoint_input_new(0);
+    *fixture = (struct fixture){ 0 };
+    verdict = MR_OK;
+    cr_assert_eq(settings_init(&fixture->settings, &judge, NULL, 0, error, sizeof(error)), 0);
+    task_loop_init(
+        &fixture->loop, &fixture->settings, 0, (struct task_logger){ keep_line, &fixture->log });
+    cr_assert_null(task_loop_add_input(&fixture->loop, 0, 0, (struct uuid){ { 1 } }, &start));
+}
+
+static void end(struct fixture *fixture)
+{
+    task_run(fixture->loop.task, TASK_END);
+    task_loop_done(&fixture->loop);
+    settings_done(&fixture->settings);
+    out_done(&fixture->log);
+}
+
+static enum task_status step(struct task_loop *loop, int64_t now_ns)
+{
+    cr_assert(task_loop_step_is_due(loop, now_ns));
+    task_loop_begin_step(loop, 0);
+    task_run(loop->task, TASK_STEP);
+    task_loop_end_job(loop);
+    return task_loop_end_step(loop, now_ns);
+}
+
+static void add_chunk(struct task_loop *loop, int64_t offset)
+{
+    task_loop_add_chunk(loop, 0, (struct task_chunk){ pair_batch(offset), offset + PAIR_RECORDS });
+}
+
+TEST(task_loop, retries_wait_twice_as_long_up_to_a_limit)
+{
+    static const int64_t delays_ms[] = { 100, 200, 400, 800, 1600, 3200, 6400, 12800, 25600, 30000,
+        30000 };
+    struct fixture fixture;
+    struct task_loop *loop = &fixture.loop;
+    int64_t now_ns = 0;
+    begin(&fixture);
+    add_chunk(loop, 0);
+    verdict = MR_RETRY;
+    for (size_t i = 0; i < ARRAY_COUNT(delays_ms); i++) {
+        cr_assert_eq(step(loop, now_ns), TASK_RETRY);
+        now_ns = clock_after_ms(now_ns, delays_ms[i]);
+        cr_assert(!task_loop_step_is_due(loop, now_ns - 1));
+    }
+    verdict = MR_OK;
+    cr_assert_eq(step(loop, now_ns), TASK_SEALED);
+    cr_assert(!loop->step_needed);
+    cr_assert_eq(loop->result->progress.counters.records, PAIR_RECORDS);
+
+    add_chunk(loop, PAIR_RECORDS);
+    verdict = MR_RETRY;
+    fixture.log.len = 0;
+    cr_assert_eq(step(loop, now_ns), TASK_RETRY);
+    char *expected = mem_printf(
+        "%d: called\n%d: %s; retrying in 100 ms\n", LOG_DEBUG, LOG_WARNING, loop->result->reason);
+    cr_assert(bytes_equal_text(bytes_of(fixture.log.data, fixture.log.len), expected));
+    mem_free(expected);
+    end(&fixture);
+}
+
+TEST(task_loop, skips_offsets_only_after_all_chunks_are_processed)
+{
+    struct fixture fixture;
+    struct task_loop *loop = &fixture.loop;
+    begin(&fixture);
+    cr_assert(!task_loop_update_input(loop, 0, (struct input_reading){ 50, .queued = true }));
+    add_chunk(loop, 0);
+    cr_assert(!task_loop_update_input(loop, 0, (struct input_reading){ 50 }));
+    cr_assert(!loop->inputs[0].consumed);
+    cr_assert_eq(step(loop, 0), TASK_SEALED);
+    cr_assert_eq(loop->result->progress.inputs[0].position, PAIR_RECORDS);
+
+    cr_assert(task_loop_update_input(loop, 0, (struct input_reading){ 50, .stored = true }));
+    cr_assert(!loop->inputs[0].consumed && !loop->step_needed);
+    cr_assert(task_loop_update_input(loop, 0, (struct input_reading){ 50 }));
+    cr_assert(loop->inputs[0].consumed);
+    cr_assert_eq(step(loop, 0), TASK_SEALED);
+    cr_assert_eq(loop->result->progress.inputs[0].position, 50);
+    end(&fixture);
+}
+
+TEST(task_loop, an_input_takes_two_chunks_of_any_size)
+{
+    struct fixture fixture;
+    struct task_loop *loop = &fixture.loop;
+    begin(&fixture);
+    add_chunk(loop, 0);
+    cr_assert(task_loop_has_room(loop, 0, 1));
+    add_chunk(loop, PAIR_RECORDS);
+    cr_assert(!task_loop_has_room(loop, 0, 1) && task_loop_has_room(loop, 0, 1 << 20));
+    cr_assert_eq(step(loop, 0), TASK_SEALED);
+    cr_assert(task_loop_has_room(loop, 0, 1));
+    end(&fixture);
+}
