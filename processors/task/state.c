@@ -68,8 +68,8 @@ static void update_saved_store(const struct task_store *store, struct task_check
         .log_start = store->log_start,
         .closed_end = windows ? windows->closed_end : WINDOWS_NONE_CLOSED,
         .window_kind = windows ? windows->spec.kind : 0,
-        .unreported =
-            windows && windows->ops->has_unreported && windows->ops->has_unreported(windows),
+        .unreported = store->unreported || (windows && windows->ops->has_unreported &&
+                                               windows->ops->has_unreported(windows)),
         .old_end = -1,
     };
     if (store->migration && !store->migration->cursor.done)
@@ -151,7 +151,7 @@ static int apply_store_checkpoint(
     }
     if (store->windows)
         store->windows->closed_end = saved->closed_end;
-    store->unreported = saved->unreported;
+    store->unreported = store->windows && saved->unreported;
     restore_from(store, saved->log_start);
     return 0;
 }

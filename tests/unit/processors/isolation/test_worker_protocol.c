@@ -146,3 +146,26 @@ TEST(worker_protocol, refuses_a_task_that_does_not_fit)
     settings_done(&other);
     pair_end(&pair);
 }
+
+TEST(worker_protocol, passes_on_that_early_results_are_pending)
+{
+    struct pair pair;
+    struct task *task = NULL;
+    struct task_checkpoint saved;
+    struct out encoded = { 0 };
+    pair_begin(&pair);
+    task_checkpoint_write(&task_result(pair.broker)->progress, &encoded);
+    cr_assert_eq(task_checkpoint_read(all_of(&encoded), &saved), 0);
+    saved.stores[WORDS].unreported = saved.stores[SUMS].unreported = true;
+    cr_assert_eq(task_apply_checkpoint(pair.broker, &saved), 0);
+    pair.message.len = 0;
+    message_open_write(pair.broker, &pair.message);
+    struct cursor from = cursor_of(bytes_of(pair.message.data + 8, pair.message.len - 8));
+    cr_assert_eq(message_open_read(&from, &pair.settings, &task), 0);
+    cr_assert(task->stores[WORDS].unreported && !task->stores[ALL].unreported);
+    cr_assert(!pair.broker->stores[SUMS].unreported, "it has no windows");
+    task_destroy(task);
+    task_checkpoint_done(&saved);
+    out_done(&encoded);
+    pair_end(&pair);
+}
