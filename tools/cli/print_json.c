@@ -23,3 +23,15 @@ void print_json(json_t *value)
 {
     print_json_rounded(value, 0); /* the default of jansson: 17 */
 }
+
+json_t *json_text(const char *text)
+{
+    json_t *string = text ? json_string(text) : NULL;
+
+    return string ? string : json_null();
+}
+
+json_t *json_known(int64_t number)
+{
+    return number < 0 ? json_null() : json_integer(number);
+}

@@ -12,13 +12,12 @@
 #include "processors/plugin/targets.h"
 #include "protocol/base/mem.h"
 #include "tools/cluster/job.h"
-#include "tools/kafka/topic_configs.h"
+#include "tools/kafka/topic_admin.h"
 
 enum {
     CLUSTER_DEFAULT = -1, /* partitions and replicas */
     SIZE_MAX_DEFAULT = 1048588,
     READ_MS = 1000,
-    ERROR_TEXT_SIZE = 256,
 };
 
 /* ---- creating topics ------------------------------------------------------------------------- */
@@ -36,69 +35,28 @@ static const char *const changelog[] = { "cleanup.policy", "compact,delete", "re
     "retention.bytes", "-1", "delete.retention.ms", "3153600000000", "segment.bytes",
     TARGETS_INTERNAL_SEGMENT_BYTES, NULL };
 
-/* Send a request to create a topic. `any_time`: let it accept timestamps in the future, which Kafka
- * 4 refuses by default; Kafka before 3.6 lacks this setting. Returns an exit code. */
-static int request_topic(struct session *session, const char *name, int32_t partitions,
-    const char *const *configs, bool any_time, rd_kafka_event_t **ret)
-{
-    char text[ERROR_TEXT_SIZE];
-    rd_kafka_NewTopic_t *topic =
-        rd_kafka_NewTopic_new(name, partitions, CLUSTER_DEFAULT, text, sizeof(text));
-    if (!topic)
-        return session_failed(session, name, RD_KAFKA_RESP_ERR__INVALID_ARG, text);
-    for (; *configs; configs += 2)
-        (void)rd_kafka_NewTopic_set_config(topic, configs[0], configs[1]);
-    (void)rd_kafka_NewTopic_set_config(topic, "message.timestamp.type", "CreateTime");
-    if (any_time)
-        (void)rd_kafka_NewTopic_set_config(
-            topic, "message.timestamp.after.max.ms", "9223372036854775807");
-    rd_kafka_queue_t *queue = rd_kafka_queue_new(session->rk);
-    rd_kafka_AdminOptions_t *options =
-        session_admin_options(session, RD_KAFKA_ADMIN_OP_CREATETOPICS);
-    rd_kafka_CreateTopics(session->rk, &topic, 1, options, queue);
-    int code = session_await(session, queue, name, ret);
-    rd_kafka_AdminOptions_destroy(options);
-    rd_kafka_queue_destroy(queue);
-    rd_kafka_NewTopic_destroy(topic);
-    return code;
-}
-
 static int create_topic(
     struct session *session, const char *name, int32_t partitions, const char *const *configs)
 {
-    for (bool any_time = true;; any_time = false) {
-        rd_kafka_event_t *event = NULL;
-        size_t count;
-        int code = request_topic(session, name, partitions, configs, any_time, &event);
-        if (code)
-            return code;
-        const rd_kafka_topic_result_t **results =
-            rd_kafka_CreateTopics_result_topics(rd_kafka_event_CreateTopics_result(event), &count);
-        rd_kafka_resp_err_t error =
-            count ? rd_kafka_topic_result_error(results[0]) : RD_KAFKA_RESP_ERR__BAD_MSG;
-        bool again = any_time && error == RD_KAFKA_RESP_ERR_INVALID_CONFIG;
-        if (!error)
-            job_log(LOG_INFO, "created the topic %s", name);
-        else if (!again && error != RD_KAFKA_RESP_ERR_TOPIC_ALREADY_EXISTS) /* by another copy */
-            code = session_failed(session, name, error,
-                count ? rd_kafka_topic_result_error_string(results[0]) : NULL);
-        rd_kafka_event_destroy(event);
-        if (!again)
-            return code;
-    }
-}
+    static const char future[] = "message.timestamp.after.max.ms";
+    json_t *all = json_object();
 
-/* Find the partitions of a topic. `may_be_new`: wait if a broker does not know it yet. Returns an
- * exit code. */
-static int find_topic(struct session *session, const char *name, bool may_be_new, int32_t *ret)
-{
-    const struct rd_kafka_metadata *metadata;
-    int code = session_topic(session, name, may_be_new, &metadata);
-    if (code)
-        return code;
-    *ret = metadata->topics[0].partition_cnt;
-    rd_kafka_metadata_destroy(metadata);
-    return EXIT_DONE;
+    for (; *configs; configs += 2)
+        (void)json_object_set_new(all, configs[0], json_string(configs[1]));
+    (void)json_object_set_new(all, "message.timestamp.type", json_string("CreateTime"));
+    /* Kafka 4 refuses timestamps in the future by default; Kafka before 3.6 lacks this setting. */
+    (void)json_object_set_new(all, future, json_string("9223372036854775807"));
+    struct failure failure = topic_admin_create(session, name, partitions, all, false);
+    if (failure.error == RD_KAFKA_RESP_ERR_INVALID_CONFIG) {
+        (void)json_object_del(all, future);
+        failure = topic_admin_create(session, name, partitions, all, false);
+    }
+    json_decref(all);
+    if (!failure.error)
+        job_log(LOG_INFO, "created the topic %s", name);
+    if (failure.error == RD_KAFKA_RESP_ERR_TOPIC_ALREADY_EXISTS) /* by another copy */
+        return EXIT_DONE;
+    return admin_check(session, failure);
 }
 
 /* Find the partitions of a topic, which is created with `partitions` if it is missing. */
@@ -109,7 +67,7 @@ static int open_topic(struct session *session, const char *name, int32_t partiti
     if (client_partitions(session->rk, name, session_timeout_ms(session), ret) ==
         RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART)
         code = create_topic(session, name, partitions, configs);
-    return code ? code : find_topic(session, name, true, ret);
+    return code ? code : session_partitions(session, name, true, ret);
 }
 
 /* Create a target if it is missing, and read how large its record batches can be. */
@@ -224,7 +182,8 @@ static int open_processor(struct session *session, struct job_processor *process
     int code = EXIT_DONE;
     for (size_t i = 0; !code && i < settings->input_count; i++) {
         const char *topic = settings->inputs[i];
-        code = find_topic(session, topic, is_written(processor->job, topic), &layout->inputs[i]);
+        code = session_partitions(
+            session, topic, is_written(processor->job, topic), &layout->inputs[i]);
         most = !is_global(settings, i) && layout->inputs[i] > most ? layout->inputs[i] : most;
     }
     if (!code && client_partitions(session->rk, processor->checkpoints, session_timeout_ms(session),

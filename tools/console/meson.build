@@ -1,6 +1,5 @@
 tools_client_main += files('api.c', 'cluster.c', 'console.c', 'routes/follow.c', 'routes/group.c', 'routes/groups.c',
   '../http/http.c',
-  'lag.c',
   '../http/listen.c', 'routes/post.c', 'routes/processors.c', 'reader.c', 'routes/records.c', 'sampler.c',
   'routes/search.c', 'routes/sql.c', 'routes/status.c',
   'routes/topic.c', 'routes/topics.c')

@@ -75,13 +75,12 @@ void reader_return(struct readers *readers, struct console_reader *reader, bool 
     mem_free(reader);
 }
 
-rd_kafka_event_t *reader_await(
-    struct console_reader *reader, struct cluster *cluster, rd_kafka_queue_t *queue)
+rd_kafka_resp_err_t reader_finish(
+    struct readers *readers, struct console_reader *reader, struct failure failure)
 {
-    rd_kafka_event_t *event = cluster_await(cluster, queue);
-
-    reader->lost = reader->lost || !event;
-    return event;
+    reader->lost = failure.error == RD_KAFKA_RESP_ERR__TIMED_OUT;
+    reader_return(readers, reader, false);
+    return failure.error;
 }
 
 size_t reader_poll(rd_kafka_queue_t *queue, int timeout_ms, rd_kafka_message_t **messages)

@@ -6,8 +6,8 @@
  * takes time to connect.
  *
  * After a request to a coordinator has timed out, librdkafka 2.0 ends the process with a failed
- * assertion as soon as the coordinator can be reached again. So reader_await gives up earlier than
- * librdkafka, and such a client is destroyed.
+ * assertion as soon as the coordinator can be reached again. So the console abandons a request
+ * earlier than librdkafka would, and destroys the client.
  */
 #ifndef CONSOLE_READER_H
 #define CONSOLE_READER_H
@@ -17,7 +17,7 @@
 struct console_reader {
     struct session session;
     struct console_reader *next;
-    bool lost; /* a request was given up: the client must not be used again */
+    bool lost; /* a request was abandoned: the client must not be used again */
 };
 
 struct readers {
@@ -34,10 +34,9 @@ struct console_reader *reader_take(struct readers *readers, bool follow);
 /* Give a client back. It must not read any partition. */
 void reader_return(struct readers *readers, struct console_reader *reader, bool follow);
 
-/* Wait for the result of an admin request, whose options are those of cluster_admin_options.
- * Returns NULL if none arrives in time. The caller destroys the event. */
-rd_kafka_event_t *reader_await(
-    struct console_reader *reader, struct cluster *cluster, rd_kafka_queue_t *queue) MUST_CHECK;
+/* Give a client back after an admin request. Returns the error of the request. */
+rd_kafka_resp_err_t reader_finish(
+    struct readers *readers, struct console_reader *reader, struct failure failure);
 
 enum { READER_BATCH_MAX = 1000 };
 

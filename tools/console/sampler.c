@@ -1,8 +1,6 @@
 /* sampler.c - see sampler.h. */
 #include "tools/console/sampler.h"
 
-#include <time.h>
-
 #include "protocol/base/thread.h"
 #include "tools/cli/when.h"
 #include "tools/console/console.h"
@@ -12,13 +10,6 @@ enum {
     TICK_MS = 250,
     SHARE = 10, /* the thread works for at most one part in SHARE of the time */
 };
-
-static void sleep_ms(int64_t ms)
-{
-    struct timespec span = { .tv_sec = ms / 1000, .tv_nsec = ms % 1000 * 1000000 };
-
-    (void)nanosleep(&span, NULL);
-}
 
 static void *sampler_run(void *context)
 {
@@ -36,7 +27,7 @@ static void *sampler_run(void *context)
                 processors_refresh(console);
         }
         int64_t work_ms = session_now_ms() - start_ms;
-        sleep_ms(work_ms * (SHARE - 1) > TICK_MS ? work_ms * (SHARE - 1) : TICK_MS);
+        session_sleep_ms(work_ms * (SHARE - 1) > TICK_MS ? work_ms * (SHARE - 1) : TICK_MS);
     }
     return NULL;
 }

@@ -1,6 +1,6 @@
 # Parts of millrace-client.
-tools_client_main += files('cluster_version.c', 'group_info.c', 'message.c', 'metadata.c', 'refusal.c', 'sender.c',
-  'session.c', 'start.c', 'targets.c', 'task_offsets.c', 'topic_configs.c')
+tools_client_main += files('admin.c', 'cluster_version.c', 'group_info.c', 'message.c', 'metadata.c', 'offsets.c',
+  'refusal.c', 'sender.c', 'session.c', 'start.c', 'targets.c', 'task_offsets.c', 'topic_admin.c')
 
 # The configuration files of clients, with the parsers of the broker's own files.
 client_file_lib = static_library('client_file', 'client_file.c', 'client_properties.c', 'client_stores.c',

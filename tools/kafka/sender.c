@@ -157,17 +157,13 @@ bool sender_send(struct sender *sender, const struct record *record)
 
 int sender_open(struct sender *sender, rd_kafka_conf_t *conf, const char *name)
 {
-    const struct rd_kafka_metadata *metadata;
-
     rd_kafka_conf_set_dr_msg_cb(conf, delivery_reported);
     sender->session.watches_refusals = true;
     int code = session_open(&sender->session, RD_KAFKA_PRODUCER, conf);
     if (!code)
-        code = session_topic(&sender->session, name, true, &metadata);
+        code = session_partitions(&sender->session, name, true, &sender->partition_count);
     if (code)
         return code;
-    sender->partition_count = metadata->topics[0].partition_cnt;
-    rd_kafka_metadata_destroy(metadata);
     if (sender->partition >= sender->partition_count) {
         command_error(&sender->session.common->settings,
             "topic %s has no partition %" PRId32 "; it has %" PRId32 ", from 0", name,

@@ -20,6 +20,7 @@
 
 #include "protocol/base/mem.h"
 #include "protocol/text/terminal.h"
+#include "tools/kafka/metadata.h"
 #include "tools/kafka/refusal.h"
 
 enum {
@@ -28,7 +29,7 @@ enum {
     CHECK_EVERY_MS = 1000, /* interval of the metadata requests while all brokers are down */
     CHECK_TIMEOUT_MS = 200,
     TIMEOUT_DEFAULT_S = 10,
-    RETRY_MS = 100,
+    RETRY_MS = 50,
     ERROR_TEXT_SIZE = 512,
 };
 
@@ -64,11 +65,30 @@ int64_t session_now_ms(void)
     return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
-static void sleep_ms(int64_t ms)
+void session_sleep_ms(int64_t ms)
 {
     struct timespec span = { .tv_sec = ms / 1000, .tv_nsec = ms % 1000 * 1000000 };
 
     (void)nanosleep(&span, NULL);
+}
+
+bool session_pause(int64_t end_ms)
+{
+    if (session_now_ms() + RETRY_MS > end_ms)
+        return false;
+    session_sleep_ms(RETRY_MS);
+    return true;
+}
+
+void session_keep_error(char kept[CONNECTION_ERROR_SIZE], int error, const char *reason)
+{
+    if (error == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN && kept[0])
+        return; /* the earlier error names the cause */
+    (void)snprintf(kept, CONNECTION_ERROR_SIZE, "%s", reason);
+    /* Cut off a detail such as "(after 0ms in state CONNECT)". */
+    char *detail = strstr(kept, " (after ");
+    if (detail)
+        *detail = '\0';
 }
 
 /* Keep a connection error for later error messages. Called by rd_kafka_poll and similar functions,
@@ -79,16 +99,11 @@ static void error_happened(rd_kafka_t *rk, int error, const char *reason, void *
 
     if (error == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN && !session->lost_ms)
         session->lost_ms = session_now_ms();
-    if (error == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN && session->connection_error[0])
-        return;
     if (error == RD_KAFKA_RESP_ERR__FATAL && !session->no_fatal_message)
         terminal_message("millrace %s: %s\n", session->common->settings.path, reason);
-    session->authentication_failed = error == RD_KAFKA_RESP_ERR__AUTHENTICATION;
-    (void)snprintf(session->connection_error, sizeof(session->connection_error), "%s", reason);
-    /* Cut off a detail such as "(after 0ms in state CONNECT)". */
-    char *detail = strstr(session->connection_error, " (after ");
-    if (detail)
-        *detail = '\0';
+    if (error != RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN)
+        session->authentication_failed = error == RD_KAFKA_RESP_ERR__AUTHENTICATION;
+    session_keep_error(session->connection_error, error, reason);
 }
 
 /* The log functions run on librdkafka's threads, possibly after session_close, so they must not
@@ -309,6 +324,12 @@ void session_alive(struct session *session)
     session->lost_ms = 0;
 }
 
+static void print_waiting(const struct session *session)
+{
+    terminal_message("waiting for %s%s%s\n", session->bootstrap,
+        session->connection_error[0] ? ": " : "", session->connection_error);
+}
+
 void session_waiting(struct session *session)
 {
     const struct rd_kafka_metadata *metadata;
@@ -331,17 +352,15 @@ void session_waiting(struct session *session)
         return;
     }
     if (!session->waiting_printed)
-        terminal_message("waiting for %s%s%s\n", session->bootstrap,
-            session->connection_error[0] ? ": " : "", session->connection_error);
+        print_waiting(session);
     session->waiting_printed = true;
 }
 
 /* ---- errors --------------------------------------------------------------------------------- */
 
-static bool is_connection_error(rd_kafka_resp_err_t error)
+bool session_is_connection_error(rd_kafka_resp_err_t error)
 {
-    return error == RD_KAFKA_RESP_ERR__TRANSPORT || error == RD_KAFKA_RESP_ERR__TIMED_OUT ||
-           error == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN || error == RD_KAFKA_RESP_ERR__RESOLVE ||
+    return session_error_is_temporary(error) || error == RD_KAFKA_RESP_ERR__RESOLVE ||
            error == RD_KAFKA_RESP_ERR__WAIT_COORD;
 }
 
@@ -375,7 +394,7 @@ static int scram_refused(const struct session *session)
     return EXIT_FAILED;
 }
 
-static int session_unreachable(struct session *session)
+int session_unreachable(struct session *session)
 {
     rd_kafka_poll(session->rk, 0);
     if (is_scram_refused(session))
@@ -396,7 +415,7 @@ int session_failed(
         error = refusal;
         text = refusal_text(refusal);
     }
-    if (is_connection_error(error)) {
+    if (session_is_connection_error(error)) {
         rd_kafka_poll(session->rk, 0);
         command_error(&session->common->settings, "%s: no answer from the broker: %s%s%s", what,
             text ? text : rd_kafka_err2str(error), session->connection_error[0] ? "; " : "",
@@ -408,63 +427,52 @@ int session_failed(
     return EXIT_FAILED;
 }
 
-/* ---- requests ------------------------------------------------------------------------------- */
+/* ---- metadata ------------------------------------------------------------------------------- */
 
-static rd_kafka_resp_err_t ask_metadata(struct session *session, rd_kafka_topic_t *topic,
-    int timeout_ms, const struct rd_kafka_metadata **ret)
-{
-    return rd_kafka_metadata(session->rk, topic == NULL, topic, ret, timeout_ms);
-}
-
-/* Request metadata until --timeout is over. On a terminal, prints why it takes long. */
-static int wait_for_metadata(
-    struct session *session, rd_kafka_topic_t *topic, const struct rd_kafka_metadata **ret)
+int session_metadata(
+    struct session *session, const char *topic, const struct rd_kafka_metadata **ret)
 {
     int whole = session_timeout_ms(session),
         first = PRINT_WAIT_AFTER_MS < whole ? PRINT_WAIT_AFTER_MS : whole;
     int64_t end = session_now_ms() + whole;
 
-    rd_kafka_resp_err_t error = ask_metadata(session, topic, first, ret);
-    if (is_connection_error(error)) {
+    rd_kafka_resp_err_t error = metadata_request(session->rk, topic, first, ret);
+    if (session_is_connection_error(error)) {
         rd_kafka_poll(session->rk, 0);
         if (is_scram_refused(session))
             return scram_refused(session);
     }
-    if (is_connection_error(error) && !isatty(STDERR_FILENO) && session_now_ms() < end) {
-        error = ask_metadata(session, topic, (int)(end - session_now_ms()), ret);
-    } else if (is_connection_error(error) && session_now_ms() < end) {
-        terminal_message("waiting for %s%s%s\n", session->bootstrap,
-            session->connection_error[0] ? ": " : "", session->connection_error);
-        error = ask_metadata(session, topic, (int)(end - session_now_ms()), ret);
+    int left = (int)(end - session_now_ms());
+    if (session_is_connection_error(error) && left > 0) {
+        if (isatty(STDERR_FILENO))
+            print_waiting(session);
+        error = metadata_request(session->rk, topic, left, ret);
     }
     if (!error)
         return EXIT_DONE;
-    return is_connection_error(error) ? session_unreachable(session)
-                                      : session_failed(session, "metadata", error, NULL);
+    if (session_is_connection_error(error))
+        return session_unreachable(session);
+    bool bad_name = topic && error == RD_KAFKA_RESP_ERR__INVALID_ARG;
+    return session_failed(session, bad_name ? topic : "metadata", error, NULL);
 }
 
-int session_metadata(
-    struct session *session, const char *topic, const struct rd_kafka_metadata **ret)
+int session_connect(struct session *session)
 {
-    rd_kafka_topic_t *handle = topic ? rd_kafka_topic_new(session->rk, topic, NULL) : NULL;
+    const struct rd_kafka_metadata *metadata;
+    int code = session_metadata(session, NULL, &metadata);
 
-    if (topic && !handle)
-        return session_failed(session, topic, rd_kafka_last_error(), NULL);
-    int code = wait_for_metadata(session, handle, ret);
-    if (handle)
-        rd_kafka_topic_destroy(handle);
+    if (!code)
+        rd_kafka_metadata_destroy(metadata);
     return code;
 }
 
 /* Return the error of the topic, or LEADER_NOT_AVAILABLE if a partition has no leader. */
 static rd_kafka_resp_err_t topic_error(const struct rd_kafka_metadata *metadata)
 {
-    if (metadata->topic_cnt != 1)
-        return RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART;
-    const struct rd_kafka_metadata_topic *topic = &metadata->topics[0];
-    rd_kafka_resp_err_t error = topic->err;
-    for (int i = 0; !error && i < topic->partition_cnt; i++)
-        if (topic->partitions[i].leader < 0)
+    rd_kafka_resp_err_t error = metadata_topic_error(metadata);
+
+    for (int i = 0; !error && i < metadata->topics[0].partition_cnt; i++)
+        if (metadata->topics[0].partitions[i].leader < 0)
             error = RD_KAFKA_RESP_ERR_LEADER_NOT_AVAILABLE;
     return error;
 }
@@ -482,12 +490,10 @@ int session_topic(
         if (!error)
             return EXIT_DONE;
         rd_kafka_metadata_destroy(*ret);
-        bool passing = error == RD_KAFKA_RESP_ERR_LEADER_NOT_AVAILABLE ||
-                       (create && error == RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART);
-        if (passing && session_now_ms() < end) {
-            sleep_ms(RETRY_MS);
+        bool temporary = error == RD_KAFKA_RESP_ERR_LEADER_NOT_AVAILABLE ||
+                         (create && error == RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART);
+        if (temporary && session_pause(end))
             continue;
-        }
         if (error == RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART) {
             command_error(&session->common->settings,
                 "there is no topic '%s'%s; see: millrace topics create --help", topic,
@@ -498,77 +504,27 @@ int session_topic(
     }
 }
 
-int session_await(
-    struct session *session, rd_kafka_queue_t *queue, const char *what, rd_kafka_event_t **ret)
+int session_partitions(struct session *session, const char *topic, bool create, int32_t *ret)
 {
-    /* librdkafka ends the request at its own time limit, so the limit here must be longer. */
-    rd_kafka_event_t *event = rd_kafka_queue_poll(queue, session_timeout_ms(session) + 5000);
+    const struct rd_kafka_metadata *metadata;
+    int code = session_topic(session, topic, create, &metadata);
 
-    if (!event)
-        return session_failed(session, what, RD_KAFKA_RESP_ERR__TIMED_OUT, NULL);
-    rd_kafka_resp_err_t error = rd_kafka_event_error(event);
-    if (!error) {
-        *ret = event;
-        return EXIT_DONE;
-    }
-    int code = is_connection_error(error)
-                   ? session_unreachable(session)
-                   : session_failed(session, what, error, rd_kafka_event_error_string(event));
-    rd_kafka_event_destroy(event);
-    return code;
+    if (code)
+        return code;
+    if (ret)
+        *ret = metadata->topics[0].partition_cnt;
+    rd_kafka_metadata_destroy(metadata);
+    return EXIT_DONE;
 }
 
-rd_kafka_AdminOptions_t *session_admin_options(struct session *session, rd_kafka_admin_op_t op)
+int session_await_partitions(
+    struct session *session, const char *topic, int32_t wanted, int32_t *ret)
 {
-    char text[ERROR_TEXT_SIZE];
-    rd_kafka_AdminOptions_t *options = rd_kafka_AdminOptions_new(session->rk, op);
-
-    (void)rd_kafka_AdminOptions_set_request_timeout(
-        options, session_timeout_ms(session), text, sizeof(text));
-    return options;
-}
-
-/* Return whether the error may only mean that a new partition has no leader yet, so that a retry
- * can succeed. */
-static bool is_leader_missing(rd_kafka_resp_err_t error)
-{
-    return error == RD_KAFKA_RESP_ERR_NOT_LEADER_FOR_PARTITION ||
-           error == RD_KAFKA_RESP_ERR_LEADER_NOT_AVAILABLE ||
-           error == RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART;
-}
-
-int session_range(struct session *session, const char *topic, int32_t partition, int64_t *ret_low,
-    int64_t *ret_high)
-{
-    char what[ERROR_TEXT_SIZE];
     int64_t end = session_now_ms() + session_timeout_ms(session);
-    rd_kafka_resp_err_t error;
 
     for (;;) {
-        int left_ms = (int)(end - session_now_ms());
-        error = rd_kafka_query_watermark_offsets(
-            session->rk, topic, partition, ret_low, ret_high, left_ms > 1 ? left_ms : 1);
-        if (!error)
-            return EXIT_DONE;
-        if (!is_leader_missing(error) || session_now_ms() + RETRY_MS > end)
-            break;
-        sleep_ms(RETRY_MS);
+        int code = session_partitions(session, topic, true, ret);
+        if (code || *ret >= wanted || !session_pause(end))
+            return code;
     }
-    (void)snprintf(what, sizeof(what), "offsets of %s [%d]", topic, (int)partition);
-    return session_failed(session, what, error, NULL);
-}
-
-rd_kafka_resp_err_t session_find_time(struct session *session, const char *topic, int32_t partition,
-    int64_t time_ms, int64_t end, int64_t *ret)
-{
-    rd_kafka_topic_partition_list_t *list = rd_kafka_topic_partition_list_new(1);
-    rd_kafka_topic_partition_t *found = rd_kafka_topic_partition_list_add(list, topic, partition);
-
-    found->offset = time_ms;
-    rd_kafka_resp_err_t error =
-        rd_kafka_offsets_for_times(session->rk, list, session_timeout_ms(session));
-    error = error ? error : found->err;
-    *ret = found->offset < 0 ? end : found->offset;
-    rd_kafka_topic_partition_list_destroy(list);
-    return error;
 }

@@ -46,6 +46,7 @@ struct session {
     bool hides_debug;      /* only session_refusal needs the debug log */
     _Atomic int refusal;   /* written by librdkafka's threads */
     bool refusal_printed;
+    bool abandons_requests; /* admin_await times out before librdkafka does: see console/reader.h */
 };
 
 /* Return whether the options or $MILLRACE_PROFILE name a cluster. */
@@ -53,6 +54,9 @@ bool session_cluster_given(const struct common *common);
 
 /* Return the time of the monotonic clock in ms. */
 int64_t session_now_ms(void);
+void session_sleep_ms(int64_t ms);
+/* Sleep briefly before a retry. Returns false at once if the retry would begin after `end_ms`. */
+bool session_pause(int64_t end_ms);
 
 /* Return a configuration for session_open, with the properties of the client file. The caller may
  * add settings with the functions below. */
@@ -88,6 +92,8 @@ int session_timeout_ms(const struct session *session);
 void session_waiting(struct session *session);
 void session_alive(struct session *session);
 
+/* Check that a broker answers. Returns like session_metadata. */
+int session_connect(struct session *session) MUST_CHECK;
 /* Get the metadata of `topic`, or of all topics if it is NULL. The caller destroys *ret. Returns
  * EXIT_DONE, or another exit code after printing an error message: EXIT_UNREACHABLE if no broker
  * answers in time. */
@@ -98,34 +104,29 @@ int session_metadata(
  * auto.create.topics.enable creates the topic. */
 int session_topic(struct session *session, const char *topic, bool create,
     const struct rd_kafka_metadata **ret) MUST_CHECK;
+/* Do the same, but get only the number of partitions. `ret` may be NULL. */
+int session_partitions(
+    struct session *session, const char *topic, bool create, int32_t *ret) MUST_CHECK;
+/* Wait for the result of a request that has created partitions: until the topic has `wanted`
+ * partitions with leaders, or the time is over. *ret is their number. */
+int session_await_partitions(
+    struct session *session, const char *topic, int32_t wanted, int32_t *ret) MUST_CHECK;
 
 /* Return the error with which a broker has answered the last produce request (refusal.h), or 0. */
 rd_kafka_resp_err_t session_refusal(const struct session *session);
 
 /* Return whether `error` is a connection error after which librdkafka tries again. */
 bool session_error_is_temporary(rd_kafka_resp_err_t error);
+/* Return whether `error` means that no broker has answered. */
+bool session_is_connection_error(rd_kafka_resp_err_t error);
+/* Update `kept`, the last connection error, from the arguments of librdkafka's error callback. */
+void session_keep_error(char kept[CONNECTION_ERROR_SIZE], int error, const char *reason);
 
+/* Print that no broker can be reached, and why. Returns the exit code. */
+int session_unreachable(struct session *session);
 /* Print that `what` failed. The reason is `text` or, if that is NULL, the description of `error`.
  * For a timeout it is session_refusal, if there is one. Returns the exit code. */
 int session_failed(
     struct session *session, const char *what, rd_kafka_resp_err_t error, const char *text);
-
-/* Wait for the result of an admin request on `queue`. Returns EXIT_DONE and the event, which the
- * caller destroys; or prints that `what` failed, and returns another exit code. */
-int session_await(struct session *session, rd_kafka_queue_t *queue, const char *what,
-    rd_kafka_event_t **ret) MUST_CHECK;
-/* Return options for an admin request, with the session's time limit. The caller destroys them. */
-rd_kafka_AdminOptions_t *session_admin_options(
-    struct session *session, rd_kafka_admin_op_t op) MUST_CHECK;
-
-/* Get the first and the end offset of a partition. Returns EXIT_DONE, or another exit code after
- * printing an error message. */
-int session_range(struct session *session, const char *topic, int32_t partition, int64_t *ret_low,
-    int64_t *ret_high) MUST_CHECK;
-
-/* Find the offset of the first record that has a time or a later one. If there is none, the result
- * is `end`, the end of the partition. Prints no error. */
-rd_kafka_resp_err_t session_find_time(struct session *session, const char *topic, int32_t partition,
-    int64_t time_ms, int64_t end, int64_t *ret) MUST_CHECK;
 
 #endif

@@ -9,14 +9,14 @@
 #include "tools/kafka/start.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 
 #include "protocol/base/mem.h"
+#include "tools/kafka/admin.h"
+#include "tools/kafka/offsets.h"
 
 enum {
     BATCH_MAX = 1000,
     WAIT_MS = 100,
-    WHAT_SIZE = 512,
     /* offsets that are added to each range to read, because transaction markers take offsets,
      * too */
     SPARE_OFFSETS = 10,
@@ -32,13 +32,11 @@ struct partition *partition_find(struct partition *partitions, size_t count, int
     return NULL;
 }
 
-static int partition_failed(struct session *session, rd_kafka_topic_t *topic, int32_t id,
-    const char *doing, rd_kafka_resp_err_t error)
+static int partition_failed(
+    struct session *session, rd_kafka_topic_t *topic, int32_t id, rd_kafka_resp_err_t error)
 {
-    char what[WHAT_SIZE];
-
-    (void)snprintf(what, sizeof(what), "%s [%" PRId32 "]%s", rd_kafka_topic_name(topic), id, doing);
-    return session_failed(session, what, error, NULL);
+    return admin_check(
+        session, admin_failure(error, NULL, "%s [%" PRId32 "]", rd_kafka_topic_name(topic), id));
 }
 
 /* ---- the last N records --------------------------------------------------------------------- */
@@ -81,8 +79,8 @@ static void read_window(struct search *search, size_t i)
     window->until = window->from;
     window->from = offset_before(window->from, size, window->low);
     if (rd_kafka_consume_start_queue(search->topic, partition->id, window->from, search->queue)) {
-        search->code = partition_failed(
-            search->session, search->topic, partition->id, "", rd_kafka_last_error());
+        search->code =
+            partition_failed(search->session, search->topic, partition->id, rd_kafka_last_error());
         return;
     }
     window->reading = true;
@@ -103,7 +101,7 @@ static void count_message(struct search *search, const rd_kafka_message_t *messa
     bool end = message->err == RD_KAFKA_RESP_ERR__PARTITION_EOF;
     if (message->err && !end) {
         search->code =
-            partition_failed(search->session, search->topic, partition->id, "", message->err);
+            partition_failed(search->session, search->topic, partition->id, message->err);
         return;
     }
     window->count += !end && message->offset < window->until;
@@ -139,16 +137,16 @@ static int search_loop(struct search *search, struct interrupt *interrupt)
     return search->code;
 }
 
-/* Find where the last `wanted` records of each partition start. `lows` has the first offset of each
- * partition. */
-static int find_last(struct search *search, const int64_t *lows, struct interrupt *interrupt)
+/* Find where the last `wanted` records of each partition start. */
+static int find_last(
+    struct search *search, const struct offsets *ranges, struct interrupt *interrupt)
 {
     search->queue = rd_kafka_queue_new(search->session->rk);
     search->windows = mem_zalloc(search->count + 1, sizeof(*search->windows));
     for (size_t i = 0; i < search->count && !search->code; i++) {
-        int64_t end = search->partitions[i].end;
-        bool all = search->wanted >= end - lows[i];
-        search->windows[i] = (struct window){ .low = lows[i], .from = all ? lows[i] : end };
+        int64_t end = search->partitions[i].end, low = ranges->items[i].low;
+        bool all = search->wanted >= end - low;
+        search->windows[i] = (struct window){ .low = low, .from = all ? low : end };
         read_window(search, i);
     }
     int code = search_loop(search, interrupt);
@@ -162,61 +160,43 @@ static int find_last(struct search *search, const int64_t *lows, struct interrup
 
 /* ---- other start positions ------------------------------------------------------------------ */
 
-/* Find the offset of a time like session_find_time, but print errors. Returns an exit code. */
-static int find_time(struct session *session, rd_kafka_topic_t *topic, int32_t id, int64_t time_ms,
-    int64_t high, int64_t *ret)
+/* Return the offset that offsets_find has found for a time, or the end if no record is so new. */
+static int64_t offset_at_time(const struct partition_offsets *range)
 {
-    rd_kafka_resp_err_t error =
-        session_find_time(session, rd_kafka_topic_name(topic), id, time_ms, high, ret);
-
-    return error ? partition_failed(session, topic, id, ": offset for a time", error) : EXIT_DONE;
+    return range->offset < 0 ? range->high : range->offset;
 }
 
-/* Set the end of a partition that has the offsets from `low` to `high`. */
-static int find_end(struct session *session, rd_kafka_topic_t *topic, const struct when *to,
-    struct partition *partition, int64_t low, int64_t high)
+static void set_end(
+    struct partition *partition, const struct partition_offsets *range, const struct when *to)
 {
-    int code = EXIT_DONE;
-
-    partition->end = high;
+    partition->end = range->high;
     if (to->kind == WHEN_TIME)
-        code = find_time(session, topic, partition->id, to->number, high, &partition->end);
-    else if (to->kind == WHEN_OFFSET && to->number < high)
+        partition->end = offset_at_time(range);
+    else if (to->kind == WHEN_OFFSET && to->number < range->high)
         partition->end = to->number;
-    if (partition->end < low)
-        partition->end = low;
+    if (partition->end < range->low)
+        partition->end = range->low;
     partition->known = true;
-    return code;
 }
 
-static int find_one(struct session *session, rd_kafka_topic_t *topic, const struct when *from,
-    const struct when *to, struct partition *partition, int64_t *ret_low)
+static int set_start(struct session *session, struct partition *partition,
+    const struct partition_offsets *range, const struct when *from)
 {
-    int64_t low, high, number = from->number;
-    const char *name = rd_kafka_topic_name(topic);
-
-    int code = session_range(session, name, partition->id, &low, &high);
-    if (!code)
-        code = find_end(session, topic, to, partition, low, high);
-    if (code)
-        return code;
-    *ret_low = low;
     switch (from->kind) {
     case WHEN_BEGINNING:
-        partition->start = low < partition->end ? RD_KAFKA_OFFSET_BEGINNING : low;
+        partition->start = range->low < partition->end ? RD_KAFKA_OFFSET_BEGINNING : range->low;
         break;
-    case WHEN_END: partition->start = high; break;
+    case WHEN_END: partition->start = range->high; break;
     case WHEN_TAIL: break; /* find_last sets the start */
-    case WHEN_TIME:
-        return find_time(session, topic, partition->id, number, high, &partition->start);
+    case WHEN_TIME: partition->start = offset_at_time(range); break;
     case WHEN_OFFSET:
-        partition->start = number;
-        if (number >= low && number <= high)
+        partition->start = from->number;
+        if (from->number >= range->low && from->number <= range->high)
             break;
         command_error(&session->common->settings,
             "offset %" PRId64 " is outside of %s [%" PRId32 "], which has offsets %" PRId64
             " to %" PRId64,
-            number, name, partition->id, low, high);
+            from->number, range->topic, partition->id, range->low, range->high);
         return EXIT_FAILED;
     }
     return EXIT_DONE;
@@ -230,13 +210,21 @@ int start_find(struct session *session, rd_kafka_topic_t *topic, const struct wh
         .partitions = partitions,
         .count = count,
         .wanted = from->number };
-    int64_t *lows = mem_zalloc(count + 1, sizeof(*lows));
-    int code = EXIT_DONE;
+    struct offsets ranges = { 0 };
 
+    for (size_t i = 0; i < count; i++)
+        (void)offsets_add(&ranges, rd_kafka_topic_name(topic), partitions[i].id);
+    int code = offsets_find_ranges(session, &ranges);
+    if (!code && to->kind == WHEN_TIME)
+        code = offsets_find(session, &ranges, to->number);
     for (size_t i = 0; i < count && !code; i++)
-        code = find_one(session, topic, from, to, &partitions[i], &lows[i]);
+        set_end(&partitions[i], &ranges.items[i], to);
+    if (!code && from->kind == WHEN_TIME)
+        code = offsets_find(session, &ranges, from->number);
+    for (size_t i = 0; i < count && !code; i++)
+        code = set_start(session, &partitions[i], &ranges.items[i], from);
     if (!code && from->kind == WHEN_TAIL)
-        code = find_last(&search, lows, interrupt);
-    mem_free(lows);
+        code = find_last(&search, &ranges, interrupt);
+    offsets_done(&ranges);
     return code;
 }

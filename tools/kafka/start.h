@@ -1,5 +1,4 @@
-/* start.h - finds where to start reading each partition of a topic, and where to
- * stop. */
+/* start.h - finds where to start reading each partition of a topic, and where to stop. */
 #ifndef TOOLS_KAFKA_START_H
 #define TOOLS_KAFKA_START_H
 

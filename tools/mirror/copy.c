@@ -110,13 +110,10 @@ int copy_open_writer(struct mirror *mirror)
 /* Return a handle of a topic whose leaders the client knows, or NULL after an error. */
 static rd_kafka_topic_t *open_topic(struct session *session, struct mirror_topic *topic, int *code)
 {
-    const struct rd_kafka_metadata *metadata;
     rd_kafka_topic_t *handle = rd_kafka_topic_new(session->rk, topic->name, NULL);
 
-    *code = handle ? session_topic(session, topic->name, true, &metadata)
+    *code = handle ? session_partitions(session, topic->name, true, NULL)
                    : session_failed(session, topic->name, rd_kafka_last_error(), NULL);
-    if (handle && !*code)
-        rd_kafka_metadata_destroy(metadata);
     return handle;
 }
 

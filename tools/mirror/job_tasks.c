@@ -127,7 +127,7 @@ static int read_newest(
     struct scan scan = { topic, index, 0, 0, keep_newest, &search };
     int64_t low;
 
-    int code = session_range(&side->admin, topic, index, &low, &scan.to);
+    int code = offsets_range(&side->admin, topic, index, &low, &scan.to);
     for (int64_t step = TAIL_OFFSETS; !code && !search.found && scan.to > low; step *= 2) {
         scan.from = scan.to - low > step ? scan.to - step : low;
         code = side_scan(mirror, side, &scan);
@@ -139,9 +139,9 @@ static int read_newest(
 /* Let the offsets that a tool has set for the group take the place of the saved positions. */
 static void apply_offsets(struct saved_task *saved, const rd_kafka_topic_partition_list_t *offsets)
 {
-    for (int i = 0; offsets && i < offsets->cnt; i++) {
+    for (int i = 0; i < offsets->cnt; i++) {
         const rd_kafka_topic_partition_t *one = &offsets->elems[i];
-        if (one->offset < 0 || task_offset_is_marked(one))
+        if (task_offset_is_marked(one))
             continue;
         for (size_t j = 0; j < saved->checkpoint.input_count; j++)
             if (saved->checkpoint.inputs[j].partition == one->partition &&
@@ -154,11 +154,11 @@ static int read_from_cluster(struct mirror *mirror, struct side *side, const cha
     bool unless_running, struct job_tasks *tasks)
 {
     char *topic = mem_printf("%s" SAVED_TASK_TOPIC_SUFFIX, name);
-    struct group_info info = { 0 };
+    struct group_info info;
     int32_t count = 0;
 
-    int code = group_info_fetch(&info, &side->admin, name);
-    tasks->running = !code && groups_has_members(info.state);
+    int code = group_info_load(&side->admin, name, &info);
+    tasks->running = !code && group_info_is_active(&info);
     if (!code && !(tasks->running && unless_running))
         code = side_partitions(side, topic, &count);
     set_count(tasks, (size_t)count);
@@ -167,7 +167,7 @@ static int read_from_cluster(struct mirror *mirror, struct side *side, const cha
     if (!code)
         code = decode_tasks(mirror, side, name, tasks);
     for (int32_t i = 0; !code && i < count; i++)
-        apply_offsets(&tasks->saved[i], info.offsets);
+        apply_offsets(&tasks->saved[i], info.committed);
     group_info_done(&info);
     mem_free(topic);
     return code;

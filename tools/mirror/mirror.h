@@ -16,7 +16,7 @@
 
 #include "processors/loop/saved_task.h"
 #include "tools/cli/interrupt.h"
-#include "tools/kafka/session.h"
+#include "tools/kafka/offsets.h"
 #include "tools/mirror/copy_map.h"
 
 #define MIRROR_PROGRESS_TOPIC "millrace.mirror"
@@ -127,8 +127,6 @@ int side_open_client(struct session *session, rd_kafka_type_t type, rd_kafka_con
 int side_open_reader(struct side *side, struct session *session, const char *wait_ms) MUST_CHECK;
 /* Get the number of partitions of a topic; 0 if it does not exist. */
 int side_partitions(struct side *side, const char *topic, int32_t *ret) MUST_CHECK;
-/* Replace RD_KAFKA_OFFSET_BEGINNING and RD_KAFKA_OFFSET_END in `list` by offsets. */
-int side_offsets(struct side *side, rd_kafka_topic_partition_list_t *list) MUST_CHECK;
 
 struct scan {
     const char *topic;
@@ -159,6 +157,8 @@ int topics_prepare(struct mirror *mirror) MUST_CHECK;
  * `configs` that the target accepts. */
 int topics_ensure(
     struct mirror *mirror, const char *name, int32_t partitions, json_t *configs) MUST_CHECK;
+/* Add all partitions to a list, in the order of mirror_foreach. */
+void topics_list_partitions(const struct mirror *mirror, struct offsets *list);
 /* Set `end` of all partitions. Fails if a topic of the source has got more partitions. */
 int topics_ask_ends(struct mirror *mirror) MUST_CHECK;
 /* Return whether all partitions are copied up to `end`. */
@@ -197,8 +197,6 @@ int groups_translate(struct mirror *mirror, bool *ret_equal) MUST_CHECK;
 /* Set offsets of a group of the target that has no members. */
 int groups_commit(struct mirror *mirror, const char *group,
     const rd_kafka_topic_partition_list_t *offsets) MUST_CHECK;
-/* Return whether a group in this state has members. */
-bool groups_has_members(rd_kafka_consumer_group_state_t state);
 
 /* ---- job_tasks.c: saved tasks in a broker or on a cluster ------------------------------------ */
 

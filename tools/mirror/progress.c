@@ -89,7 +89,7 @@ static int read_side(struct mirror *mirror, struct side *side, const struct side
     rd_kafka_metadata_destroy(metadata);
     if (!exists && reading.back)
         return EXIT_DONE;
-    code = session_range(&side->admin, scan.topic, 0, &scan.from, &scan.to);
+    code = offsets_range(&side->admin, scan.topic, 0, &scan.from, &scan.to);
     if (!code)
         code = side_scan(mirror, side, &scan);
     if (!code && reading.damaged_at >= 0)
@@ -116,12 +116,8 @@ static bool find_own_record(void *context, const rd_kafka_message_t *message)
     return !partition->diverged;
 }
 
-struct range {
-    int64_t low, high;
-};
-
-static int place_partition(struct mirror *mirror, struct mirror_partition *partition,
-    struct range source, struct range target)
+static int resume_partition(struct mirror *mirror, struct mirror_partition *partition,
+    struct partition_offsets source, struct partition_offsets target)
 {
     const char *name = partition->topic->name;
 
@@ -160,31 +156,24 @@ static int place_partition(struct mirror *mirror, struct mirror_partition *parti
 
 int progress_load(struct mirror *mirror)
 {
-    enum { SOURCE_LOW, SOURCE_HIGH, TARGET_LOW, TARGET_HIGH, LISTS };
-    rd_kafka_topic_partition_list_t *lists[LISTS];
-    int at = 0;
+    struct offsets source = { 0 }, target = { 0 };
+    size_t at = 0;
 
-    for (int i = 0; i < LISTS; i++) {
-        lists[i] = rd_kafka_topic_partition_list_new(1);
-        mirror_foreach (mirror, partition)
-            rd_kafka_topic_partition_list_add(lists[i], partition->topic->name, partition->index)
-                ->offset = i % 2 ? RD_KAFKA_OFFSET_END : RD_KAFKA_OFFSET_BEGINNING;
-    }
+    topics_list_partitions(mirror, &source);
+    topics_list_partitions(mirror, &target);
     int code = read_side(mirror, &mirror->target, &mirror->source);
     if (!code)
         code = read_side(mirror, &mirror->source, &mirror->target);
-    for (int i = 0; !code && i < LISTS; i++)
-        code = side_offsets(i < TARGET_LOW ? &mirror->source : &mirror->target, lists[i]);
+    if (!code)
+        code = offsets_find_ranges(&mirror->source.admin, &source);
+    if (!code)
+        code = offsets_find_ranges(&mirror->target.admin, &target);
     mirror_foreach (mirror, partition) {
-        struct range source = { lists[SOURCE_LOW]->elems[at].offset,
-            lists[SOURCE_HIGH]->elems[at].offset };
-        struct range target = { lists[TARGET_LOW]->elems[at].offset,
-            lists[TARGET_HIGH]->elems[at].offset };
-        at++;
         if (!code)
-            code = place_partition(mirror, partition, source, target);
+            code = resume_partition(mirror, partition, source.items[at], target.items[at]);
+        at++;
     }
-    for (int i = 0; i < LISTS; i++)
-        rd_kafka_topic_partition_list_destroy(lists[i]);
+    offsets_done(&source);
+    offsets_done(&target);
     return code;
 }

@@ -8,7 +8,6 @@ enum { POLL_MS = 100, NOTE_AFTER_MS = 3000 };
 int side_open_client(struct session *session, rd_kafka_type_t type, rd_kafka_conf_t *conf,
     const char *const *presets)
 {
-    const struct rd_kafka_metadata *metadata;
     int code = EXIT_DONE;
 
     for (; !code && *presets; presets += 2)
@@ -18,11 +17,8 @@ int side_open_client(struct session *session, rd_kafka_type_t type, rd_kafka_con
         return code;
     }
     code = session_open(session, type, conf);
-    if (!code) /* connects at once; otherwise the first request can wait for a second */
-        code = session_metadata(session, NULL, &metadata);
-    if (!code)
-        rd_kafka_metadata_destroy(metadata);
-    return code;
+    /* Connect at once; otherwise the first request can wait for a second. */
+    return code ? code : session_connect(session);
 }
 
 int side_open_reader(struct side *side, struct session *session, const char *wait_ms)
@@ -106,29 +102,6 @@ int side_partitions(struct side *side, const char *topic, int32_t *ret)
     return EXIT_DONE;
 }
 
-int side_offsets(struct side *side, rd_kafka_topic_partition_list_t *list)
-{
-    struct session *session = &side->admin;
-    rd_kafka_topic_partition_list_t *asked = rd_kafka_topic_partition_list_copy(list);
-    rd_kafka_resp_err_t error =
-        rd_kafka_offsets_for_times(session->rk, asked, session_timeout_ms(session));
-    int code = EXIT_DONE;
-
-    for (int i = 0; !code && i < list->cnt; i++) {
-        rd_kafka_topic_partition_t *one = &list->elems[i];
-        int64_t low = 0, high = 0;
-        if (!error && !asked->elems[i].err && asked->elems[i].offset >= 0) {
-            one->offset = asked->elems[i].offset;
-            continue;
-        }
-        /* This waits for a leader, and explains the error. */
-        code = session_range(session, one->topic, one->partition, &low, &high);
-        one->offset = one->offset == RD_KAFKA_OFFSET_END ? high : low;
-    }
-    rd_kafka_topic_partition_list_destroy(asked);
-    return code;
-}
-
 /* Wait a little for a scan that makes no progress. Fails if the cluster does not answer. */
 static int wait_for_scan(
     struct mirror *mirror, struct side *side, const struct scan *scan, int64_t *since_ms)
@@ -174,16 +147,12 @@ static int scan_records(
 
 int side_scan(struct mirror *mirror, struct side *side, const struct scan *scan)
 {
-    const struct rd_kafka_metadata *metadata;
-
     if (scan->from >= scan->to)
         return EXIT_DONE;
     rd_kafka_topic_t *topic = rd_kafka_topic_new(side->scanner.rk, scan->topic, NULL);
     if (!topic)
         return session_failed(&side->scanner, scan->topic, rd_kafka_last_error(), NULL);
-    int code = session_topic(&side->scanner, scan->topic, true, &metadata);
-    if (!code)
-        rd_kafka_metadata_destroy(metadata);
+    int code = session_partitions(&side->scanner, scan->topic, true, NULL);
     if (!code && rd_kafka_consume_start(topic, scan->partition, scan->from)) {
         code = session_failed(&side->scanner, scan->topic, rd_kafka_last_error(), NULL);
     } else if (!code) {

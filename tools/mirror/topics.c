@@ -2,14 +2,10 @@
 #include <stdlib.h>
 
 #include "protocol/base/mem.h"
-#include "tools/kafka/topic_configs.h"
+#include "tools/kafka/topic_admin.h"
 #include "tools/mirror/mirror.h"
 
-enum {
-    ERROR_SIZE = 512,
-    BATCH_SIZE_MAX = 1000000,
-    RETRY_MS = 50,
-};
+enum { BATCH_SIZE_MAX = 1000000 };
 
 /* ---- the list -------------------------------------------------------------------------------- */
 
@@ -54,6 +50,12 @@ struct mirror_partition *topics_next(
     return NULL;
 }
 
+void topics_list_partitions(const struct mirror *mirror, struct offsets *list)
+{
+    mirror_foreach (mirror, partition)
+        (void)offsets_add(list, partition->topic->name, partition->index);
+}
+
 void topics_done(struct mirror *mirror)
 {
     mirror_foreach (mirror, partition) {
@@ -69,113 +71,46 @@ void topics_done(struct mirror *mirror)
 
 /* ---- creating topics ------------------------------------------------------------------------- */
 
-/* A request to create a topic or to give it more partitions, and its result. */
-struct creation {
-    const char *name;
-    int32_t partitions;
-    bool exists, only_check;
-    json_t *configs;
-    rd_kafka_resp_err_t error;
-    char reason[ERROR_SIZE];
-};
-
-static void send_creation(
-    struct session *session, struct creation *creation, rd_kafka_queue_t *queue)
-{
-    rd_kafka_AdminOptions_t *options = session_admin_options(session,
-        creation->exists ? RD_KAFKA_ADMIN_OP_CREATEPARTITIONS : RD_KAFKA_ADMIN_OP_CREATETOPICS);
-    const char *key;
-    json_t *value;
-
-    (void)rd_kafka_AdminOptions_set_validate_only(
-        options, creation->only_check, creation->reason, ERROR_SIZE);
-    if (creation->exists) {
-        rd_kafka_NewPartitions_t *request = rd_kafka_NewPartitions_new(
-            creation->name, (size_t)creation->partitions, creation->reason, ERROR_SIZE);
-        rd_kafka_CreatePartitions(session->rk, &request, 1, options, queue);
-        rd_kafka_NewPartitions_destroy(request);
-    } else {
-        rd_kafka_NewTopic_t *request = rd_kafka_NewTopic_new(
-            creation->name, creation->partitions, -1, creation->reason, ERROR_SIZE);
-        json_object_foreach(creation->configs, key, value)(void)
-            rd_kafka_NewTopic_set_config(request, key, json_string_value(value));
-        rd_kafka_CreateTopics(session->rk, &request, 1, options, queue);
-        rd_kafka_NewTopic_destroy(request);
-    }
-    rd_kafka_AdminOptions_destroy(options);
-}
-
-/* Send the request. The target's answer is in creation->error. */
-static int create(struct session *session, struct creation *creation)
-{
-    rd_kafka_queue_t *queue = rd_kafka_queue_new(session->rk);
-    rd_kafka_event_t *event;
-    size_t count;
-
-    send_creation(session, creation, queue);
-    int code = session_await(session, queue, creation->name, &event);
-    if (!code) {
-        const rd_kafka_topic_result_t **results =
-            creation->exists ? rd_kafka_CreatePartitions_result_topics(
-                                   rd_kafka_event_CreatePartitions_result(event), &count)
-                             : rd_kafka_CreateTopics_result_topics(
-                                   rd_kafka_event_CreateTopics_result(event), &count);
-        const char *reason = count ? rd_kafka_topic_result_error_string(results[0]) : NULL;
-        creation->error =
-            count ? rd_kafka_topic_result_error(results[0]) : RD_KAFKA_RESP_ERR__BAD_MSG;
-        (void)snprintf(creation->reason, ERROR_SIZE, "%s",
-            reason ? reason : rd_kafka_err2str(creation->error));
-        rd_kafka_event_destroy(event);
-    }
-    rd_kafka_queue_destroy(queue);
-    return code;
-}
-
 /* Remove the settings that the target refuses, and name them. */
-static int remove_refused(struct mirror *mirror, const struct creation *creation)
+static int remove_refused(
+    struct mirror *mirror, const char *name, int32_t partitions, json_t *configs)
 {
+    struct session *session = &mirror->target.admin;
     const char *key;
     json_t *value;
     void *following;
 
-    json_object_foreach_safe(creation->configs, following, key, value)
+    json_object_foreach_safe(configs, following, key, value)
     {
-        struct creation trial = { .name = creation->name,
-            .partitions = creation->partitions,
-            .only_check = true,
-            .configs = json_pack("{s:O}", key, value) };
-        int code = create(&mirror->target.admin, &trial);
-        json_decref(trial.configs);
-        if (code)
-            return code;
-        if (trial.error != RD_KAFKA_RESP_ERR_INVALID_CONFIG)
+        json_t *one = json_pack("{s:O}", key, value);
+        struct failure failure = topic_admin_create(session, name, partitions, one, true);
+        json_decref(one);
+        if (failure.of_request)
+            return admin_check(session, failure);
+        if (failure.error != RD_KAFKA_RESP_ERR_INVALID_CONFIG)
             continue;
-        mirror_note(mirror, "%s: the target refuses the setting %s=%s, so it is left out: %s",
-            creation->name, key, json_string_value(value), trial.reason);
-        (void)json_object_del(creation->configs, key);
+        mirror_note(mirror, "%s: the target refuses the setting %s=%s, so it is left out: %s", name,
+            key, json_string_value(value), failure.text);
+        (void)json_object_del(configs, key);
     }
     return EXIT_DONE;
 }
 
-/* Wait until the metadata of the target has the new partitions. */
-static int await_partitions(struct mirror *mirror, const char *name, int32_t partitions)
+static int create_topic(
+    struct mirror *mirror, const char *name, int32_t partitions, json_t *configs)
 {
     struct session *session = &mirror->target.admin;
-    int64_t end_ms = session_now_ms() + session_timeout_ms(session);
+    struct failure failure = topic_admin_create(session, name, partitions, configs, false);
 
-    for (;;) {
-        const struct rd_kafka_metadata *metadata;
-        int code = session_topic(session, name, true, &metadata);
+    if (failure.error == RD_KAFKA_RESP_ERR_INVALID_CONFIG) {
+        int code = remove_refused(mirror, name, partitions, configs);
         if (code)
             return code;
-        bool complete = metadata->topics[0].partition_cnt >= partitions;
-        rd_kafka_metadata_destroy(metadata);
-        if (complete)
-            return EXIT_DONE;
-        if (session_now_ms() > end_ms)
-            return session_failed(session, name, RD_KAFKA_RESP_ERR__TIMED_OUT, NULL);
-        (void)interrupt_wait(mirror->interrupt, -1, RETRY_MS);
+        failure = topic_admin_create(session, name, partitions, configs, false);
     }
+    if (failure.error == RD_KAFKA_RESP_ERR_TOPIC_ALREADY_EXISTS)
+        return EXIT_DONE;
+    return admin_check(session, failure);
 }
 
 int topics_ensure(struct mirror *mirror, const char *name, int32_t partitions, json_t *configs)
@@ -189,18 +124,15 @@ int topics_ensure(struct mirror *mirror, const char *name, int32_t partitions, j
     if (present > partitions)
         return mirror_refuse(mirror, "%s has %d partitions at the target, but must have %d", name,
             (int)present, (int)partitions);
-    struct creation creation = {
-        .name = name, .partitions = partitions, .exists = present > 0, .configs = configs
-    };
-    code = create(session, &creation);
-    if (!code && creation.error == RD_KAFKA_RESP_ERR_INVALID_CONFIG) {
-        code = remove_refused(mirror, &creation);
-        if (!code)
-            code = create(session, &creation);
-    }
-    if (!code && creation.error && creation.error != RD_KAFKA_RESP_ERR_TOPIC_ALREADY_EXISTS)
-        code = session_failed(session, name, creation.error, creation.reason);
-    return code ? code : await_partitions(mirror, name, partitions);
+    if (present > 0)
+        code = admin_check(session, topic_admin_add_partitions(session, name, partitions, false));
+    else
+        code = create_topic(mirror, name, partitions, configs);
+    if (!code)
+        code = session_await_partitions(session, name, partitions, &present);
+    if (!code && present < partitions)
+        code = session_failed(session, name, RD_KAFKA_RESP_ERR__TIMED_OUT, NULL);
+    return code;
 }
 
 /* ---- settings -------------------------------------------------------------------------------- */
@@ -332,24 +264,22 @@ static int check_partitions(struct mirror *mirror)
 
 int topics_ask_ends(struct mirror *mirror)
 {
-    rd_kafka_topic_partition_list_t *list = rd_kafka_topic_partition_list_new(1);
-    int at = 0;
+    struct offsets ends = { 0 };
+    size_t at = 0;
 
-    mirror_foreach (mirror, partition)
-        rd_kafka_topic_partition_list_add(list, partition->topic->name, partition->index)->offset =
-            RD_KAFKA_OFFSET_END;
+    topics_list_partitions(mirror, &ends);
     int code = check_partitions(mirror);
     if (!code)
-        code = side_offsets(&mirror->source, list);
+        code = offsets_find(&mirror->source.admin, &ends, RD_KAFKA_OFFSET_END);
     mirror_foreach (mirror, partition) {
-        partition->end = list->elems[at++].offset;
+        partition->end = ends.items[at++].high;
         if (code || partition->end >= copy_map_end(&partition->map).source)
             continue;
         command_error(&mirror->source.common.settings, "%s [%d] of the source has become shorter",
             partition->topic->name, (int)partition->index);
         code = EXIT_FAILED;
     }
-    rd_kafka_topic_partition_list_destroy(list);
+    offsets_done(&ends);
     return code;
 }
 

@@ -19,6 +19,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 import certificates
 import harness
 import logins
+import probe
 
 INTERRUPTED_S = 5
 
@@ -385,6 +386,16 @@ def test_members_of_a_group() -> None:
     assert member["client_id"] == "millrace-client" and member["host"] == "/127.0.0.1", member
     assert sorted(member["partitions"]) == [[topic, 0], [topic, 1]]
     harness.kill(process)
+
+
+def test_a_group_of_the_consumer_protocol_has_its_state() -> None:
+    topic, group, broker = harness.unique(), harness.unique("g"), harness.shared_broker()
+    create(topic)
+    join = {"GroupId": group, "MemberId": group, "MemberEpoch": 0, "RebalanceTimeoutMs": 60000,
+            "SubscribedTopicNames": [topic], "TopicPartitions": []}
+    with socket.create_connection((broker.host, broker.port)) as connection:
+        assert probe.ask(connection, "ConsumerGroupHeartbeat", 1, join)["ErrorCode"] == 0
+        assert console().get(f"/api/groups/{group}")["state"] == "Stable"
 
 
 def test_processors() -> None:

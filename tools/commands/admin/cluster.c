@@ -149,11 +149,6 @@ static int fetch_state(
 
 /* ---- output --------------------------------------------------------------------------------- */
 
-static json_t *text_or_null(const char *text)
-{
-    return text ? json_string(text) : json_null();
-}
-
 static void print_as_json(const struct cluster_state *state)
 {
     json_t *brokers = json_array(), *version = json_object_get(state->status, "version");
@@ -166,9 +161,8 @@ static void print_as_json(const struct cluster_state *state)
                          "replicas", state->loads[i].replicas));
     }
     print_json(json_pack("{s:o, s:o, s:o, s:o, s:o, s:i, s:i, s:i, s:i, s:O, s:O}", "cluster_id",
-        text_or_null(state->id), "controller",
-        state->controller < 0 ? json_null() : json_integer(state->controller), "kafka_version",
-        text_or_null(cluster_release(state->level)), "feature_level",
+        json_text(state->id), "controller", json_known(state->controller), "kafka_version",
+        json_text(cluster_release(state->level)), "feature_level",
         state->level > 0 ? json_integer(state->level) : json_null(), "brokers", brokers, "topics",
         state->metadata->topic_cnt, "partitions", state->partitions, "without_leader",
         state->leaderless, "under_replicated", state->incomplete, "millrace",

@@ -86,11 +86,7 @@ int consume_join_group(struct consume *consume)
 
     for (size_t i = 0; i < consume->topic_count && !code; i++) {
         const char *name = consume->topics[i].name;
-        const struct rd_kafka_metadata *metadata;
-        code = session_topic(&consume->session, name, false, &metadata);
-        if (code)
-            continue;
-        rd_kafka_metadata_destroy(metadata);
+        code = session_partitions(&consume->session, name, false, NULL);
         (void)rd_kafka_topic_partition_list_add(list, name, RD_KAFKA_PARTITION_UA);
     }
     if (!code) {

@@ -9,41 +9,24 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "protocol/base/mem.h"
 #include "protocol/text/terminal.h"
 #include "tools/cli/table.h"
 #include "tools/kafka/group_info.h"
-#include "tools/kafka/metadata.h"
-#include "tools/kafka/session.h"
 
 /* ---- list ----------------------------------------------------------------------------------- */
 
-static int by_group_id(const void *a, const void *b)
-{
-    const rd_kafka_ConsumerGroupListing_t *const *left = a, *const *right = b;
-
-    return strcmp(rd_kafka_ConsumerGroupListing_group_id(*left),
-        rd_kafka_ConsumerGroupListing_group_id(*right));
-}
-
-static const char *listing_state(const rd_kafka_ConsumerGroupListing_t *listing)
-{
-    return rd_kafka_consumer_group_state_name(rd_kafka_ConsumerGroupListing_state(listing));
-}
-
-static void print_groups(const rd_kafka_ConsumerGroupListing_t **groups, size_t count, bool as_json)
+static void print_groups(const struct group_list *groups, bool as_json)
 {
     static const char *const heads[] = { "GROUP", "STATE" };
     json_t *list = json_array();
     struct table table;
 
     table_init(&table, heads, ARRAY_COUNT(heads));
-    for (size_t i = 0; i < count; i++) {
-        const char *id = rd_kafka_ConsumerGroupListing_group_id(groups[i]);
-        const char *state = listing_state(groups[i]);
+    for (size_t i = 0; i < groups->count; i++) {
+        const char *id = groups->items[i].id;
+        const char *state = rd_kafka_consumer_group_state_name(groups->items[i].state);
         table_cell(&table, "%s", id);
         table_cell(&table, "%s", state);
         (void)json_array_append_new(list, json_pack("{s:s, s:s}", "group", id, "state", state));
@@ -56,197 +39,104 @@ static void print_groups(const rd_kafka_ConsumerGroupListing_t **groups, size_t 
     json_decref(list);
 }
 
-/* Print the groups, and an error for each broker that did not list its groups. */
-static int print_listing(struct session *session, rd_kafka_event_t *event)
-{
-    const rd_kafka_ListConsumerGroups_result_t *result =
-        rd_kafka_event_ListConsumerGroups_result(event);
-    size_t count, error_count;
-    const rd_kafka_ConsumerGroupListing_t **groups =
-        rd_kafka_ListConsumerGroups_result_valid(result, &count);
-    const rd_kafka_error_t **errors =
-        rd_kafka_ListConsumerGroups_result_errors(result, &error_count);
-    int code = EXIT_DONE;
-
-    if (count > 0)
-        qsort(groups, count, sizeof(rd_kafka_ConsumerGroupListing_t *), by_group_id);
-    print_groups(groups, count, session->common->json);
-    for (size_t i = 0; i < error_count; i++)
-        code = session_failed(session, "list groups", rd_kafka_error_code(errors[i]),
-            rd_kafka_error_string(errors[i]));
-    return code;
-}
-
 static int groups_list_run(struct settings *base)
 {
     struct common *common = container_of(base, struct common, settings);
+    struct group_list groups = { 0 };
     struct session session;
-    const struct rd_kafka_metadata *metadata;
 
     int code = session_start(&session, common);
     if (!code)
-        code = session_metadata(&session, NULL, &metadata);
-    if (!code) {
-        rd_kafka_metadata_destroy(metadata);
-        rd_kafka_AdminOptions_t *options =
-            session_admin_options(&session, RD_KAFKA_ADMIN_OP_LISTCONSUMERGROUPS);
-        rd_kafka_queue_t *queue = rd_kafka_queue_new(session.rk);
-        rd_kafka_event_t *event;
-        rd_kafka_ListConsumerGroups(session.rk, options, queue);
-        code = session_await(&session, queue, "list groups", &event);
-        if (!code) {
-            code = print_listing(&session, event);
-            rd_kafka_event_destroy(event);
-        }
-        rd_kafka_queue_destroy(queue);
-        rd_kafka_AdminOptions_destroy(options);
-    }
+        code = session_connect(&session);
+    if (!code)
+        code = admin_check(&session, group_list_fetch(&session, &groups));
+    if (!code)
+        print_groups(&groups, common->json);
+    for (size_t i = 0; i < groups.failure_count; i++)
+        code = admin_check(&session, groups.failures[i]);
+    group_list_done(&groups);
     session_close(&session);
     return code;
 }
 
 /* ---- describe ------------------------------------------------------------------------------- */
 
-struct row {
-    const char *topic; /* borrowed from an event */
-    int32_t partition;
-    int64_t committed;                          /* committed offset; -1: none */
-    int64_t end;                                /* end offset; -1: unknown */
-    const rd_kafka_MemberDescription_t *member; /* the member that owns the partition, or NULL */
-};
-
 struct group {
     struct session session;
     struct group_info info;
-    const char *id;
-    struct row *rows;
-    size_t row_count, row_capacity;
+    struct offsets partitions; /* those with a committed offset or an owner */
 };
 
-static struct row *find_row(struct group *group, const char *topic, int32_t partition)
+static void add_partitions(struct group *group)
 {
-    for (size_t i = 0; i < group->row_count; i++)
-        if (group->rows[i].partition == partition && strcmp(group->rows[i].topic, topic) == 0)
-            return &group->rows[i];
-    mem_grow(group->rows, &group->row_capacity, group->row_count + 1);
-    struct row *row = &group->rows[group->row_count++];
-    *row = (struct row){ .topic = topic, .partition = partition, .committed = -1, .end = -1 };
-    return row;
-}
+    const struct group_info *info = &group->info;
 
-static void add_committed(struct group *group)
-{
-    const rd_kafka_topic_partition_list_t *list = group->info.offsets;
-
-    for (int i = 0; list && i < list->cnt; i++)
-        if (list->elems[i].offset >= 0)
-            find_row(group, list->elems[i].topic, list->elems[i].partition)->committed =
-                list->elems[i].offset;
-}
-
-static void add_members(struct group *group)
-{
-    size_t members = rd_kafka_ConsumerGroupDescription_member_count(group->info.description);
-
-    for (size_t m = 0; m < members; m++) {
-        const rd_kafka_MemberDescription_t *member =
-            rd_kafka_ConsumerGroupDescription_member(group->info.description, m);
-        const rd_kafka_MemberAssignment_t *assignment =
-            rd_kafka_MemberDescription_assignment(member);
-        const rd_kafka_topic_partition_list_t *list =
-            assignment ? rd_kafka_MemberAssignment_partitions(assignment) : NULL;
-        for (int i = 0; list && i < list->cnt; i++)
-            find_row(group, list->elems[i].topic, list->elems[i].partition)->member = member;
+    for (int i = 0; i < info->committed->cnt; i++)
+        (void)offsets_add(&group->partitions, info->committed->elems[i].topic,
+            info->committed->elems[i].partition);
+    for (size_t m = 0; m < info->member_count; m++) {
+        struct offsets *assigned = &info->members[m].assigned;
+        offsets_sort(assigned); /* for find_owner */
+        for (size_t i = 0; i < assigned->count; i++)
+            (void)offsets_add(
+                &group->partitions, assigned->items[i].topic, assigned->items[i].partition);
     }
+    offsets_sort(&group->partitions);
 }
 
-static int by_topic_and_partition(const void *a, const void *b)
+/* Return the member to which a partition is assigned, or NULL. */
+static const struct member_info *find_owner(
+    const struct group_info *info, const struct partition_offsets *one)
 {
-    const struct row *left = a, *right = b;
-
-    return metadata_compare_partitions(
-        left->topic, left->partition, right->topic, right->partition);
+    for (size_t m = info->member_count; m-- > 0;)
+        if (offsets_get(&info->members[m].assigned, one->topic, one->partition))
+            return &info->members[m];
+    return NULL;
 }
 
-static int ask_ends(struct group *group)
+static int fetch_group(struct group *group, const char *id)
 {
-    for (size_t i = 0; i < group->row_count; i++) {
-        struct row *row = &group->rows[i];
-        int64_t low;
-        int code = session_range(&group->session, row->topic, row->partition, &low, &row->end);
-        if (code)
-            return code;
-    }
-    return EXIT_DONE;
-}
-
-static int fetch_group(struct group *group)
-{
-    int code = group_info_fetch(&group->info, &group->session, group->id);
+    int code = group_info_load(&group->session, id, &group->info);
 
     if (code)
         return code;
-    add_committed(group);
-    add_members(group);
-    if (group->row_count > 0)
-        qsort(group->rows, group->row_count, sizeof(*group->rows), by_topic_and_partition);
-    if (group->info.state == RD_KAFKA_CONSUMER_GROUP_STATE_DEAD && group->row_count == 0) {
-        command_error(&group->session.common->settings, "there is no group '%s'", group->id);
+    add_partitions(group);
+    if (group->info.state == RD_KAFKA_CONSUMER_GROUP_STATE_DEAD && group->partitions.count == 0) {
+        command_error(&group->session.common->settings, "there is no group '%s'", id);
         return EXIT_FAILED;
     }
-    return ask_ends(group);
+    return offsets_find(&group->session, &group->partitions, RD_KAFKA_OFFSET_END);
 }
 
 /* ---- printing ------------------------------------------------------------------------------- */
-
-static json_t *json_number_or_null(int64_t number)
-{
-    return number < 0 ? json_null() : json_integer(number);
-}
-
-static json_t *json_text_or_null(const char *text)
-{
-    return text ? json_string(text) : json_null();
-}
-
-static int64_t row_lag(const struct row *row)
-{
-    if (row->committed < 0 || row->end < 0)
-        return -1;
-    return row->end > row->committed ? row->end - row->committed : 0;
-}
 
 static json_t *rows_as_json(const struct group *group)
 {
     json_t *list = json_array();
 
-    for (size_t i = 0; i < group->row_count; i++) {
-        const struct row *row = &group->rows[i];
-        (void)json_array_append_new(list,
-            json_pack("{s:s, s:i, s:o, s:o, s:o, s:o}", "topic", row->topic, "partition",
-                (int)row->partition, "committed", json_number_or_null(row->committed), "end",
-                json_number_or_null(row->end), "lag", json_number_or_null(row_lag(row)), "member",
-                json_text_or_null(
-                    row->member ? rd_kafka_MemberDescription_consumer_id(row->member) : NULL)));
+    for (size_t i = 0; i < group->partitions.count; i++) {
+        const struct partition_offsets *one = &group->partitions.items[i];
+        const struct member_info *member = find_owner(&group->info, one);
+        int64_t committed = group_info_offset(&group->info, one->topic, one->partition);
+        (void)json_array_append_new(
+            list, json_pack("{s:s, s:i, s:o, s:o, s:o, s:o}", "topic", one->topic, "partition",
+                      (int)one->partition, "committed", json_known(committed), "end",
+                      json_known(one->high), "lag", json_known(offsets_lag(committed, one->high)),
+                      "member", json_text(member ? member->id : NULL)));
     }
     return list;
 }
 
-static json_t *members_as_json(const struct group *group)
+static json_t *members_as_json(const struct group_info *info)
 {
-    if (group->info.members_hidden)
+    if (info->members_hidden)
         return json_null();
     json_t *list = json_array();
-    size_t count = rd_kafka_ConsumerGroupDescription_member_count(group->info.description);
 
-    for (size_t i = 0; i < count; i++) {
-        const rd_kafka_MemberDescription_t *member =
-            rd_kafka_ConsumerGroupDescription_member(group->info.description, i);
+    for (size_t i = 0; i < info->member_count; i++)
         (void)json_array_append_new(
-            list, json_pack("{s:s, s:s, s:s}", "id", rd_kafka_MemberDescription_consumer_id(member),
-                      "client", rd_kafka_MemberDescription_client_id(member), "host",
-                      rd_kafka_MemberDescription_host(member)));
-    }
+            list, json_pack("{s:s, s:s, s:s}", "id", info->members[i].id, "client",
+                      info->members[i].client_id, "host", info->members[i].host));
     return list;
 }
 
@@ -257,20 +147,21 @@ static void print_rows(const struct group *group)
     struct table table;
 
     table_init(&table, heads, ARRAY_COUNT(heads));
-    for (size_t i = 0; i < group->row_count; i++) {
-        const struct row *row = &group->rows[i];
-        const int64_t numbers[] = { row->committed, row->end, row_lag(row) };
-        table_cell(&table, "%s", row->topic);
-        table_cell(&table, "%" PRId32, row->partition);
+    for (size_t i = 0; i < group->partitions.count; i++) {
+        const struct partition_offsets *one = &group->partitions.items[i];
+        const struct member_info *member = find_owner(&group->info, one);
+        int64_t committed = group_info_offset(&group->info, one->topic, one->partition);
+        const int64_t numbers[] = { committed, one->high, offsets_lag(committed, one->high) };
+        table_cell(&table, "%s", one->topic);
+        table_cell(&table, "%" PRId32, one->partition);
         for (size_t n = 0; n < ARRAY_COUNT(numbers); n++) {
             if (numbers[n] < 0)
                 table_cell(&table, "-");
             else
                 table_cell(&table, "%" PRId64, numbers[n]);
         }
-        table_cell(
-            &table, "%s", row->member ? rd_kafka_MemberDescription_consumer_id(row->member) : "");
-        table_cell(&table, "%s", row->member ? rd_kafka_MemberDescription_host(row->member) : "");
+        table_cell(&table, "%s", member ? member->id : "");
+        table_cell(&table, "%s", member ? member->host : "");
     }
     table_print(&table, stdout);
     table_done(&table);
@@ -278,31 +169,27 @@ static void print_rows(const struct group *group)
 
 static void print_group(const struct group *group)
 {
-    const rd_kafka_Node_t *node =
-        rd_kafka_ConsumerGroupDescription_coordinator(group->info.description);
-    const char *assignor =
-        rd_kafka_ConsumerGroupDescription_partition_assignor(group->info.description);
-    const char *state = rd_kafka_consumer_group_state_name(group->info.state);
-    size_t members = rd_kafka_ConsumerGroupDescription_member_count(group->info.description);
+    const struct group_info *info = &group->info;
+    const char *state = rd_kafka_consumer_group_state_name(info->state);
+    size_t members = info->member_count;
 
     if (group->session.common->json) {
-        print_json(json_pack("{s:s, s:s, s:o, s:o, s:o, s:o}", "group", group->id, "state", state,
-            "assignor", json_text_or_null(assignor && *assignor ? assignor : NULL), "coordinator",
-            node ? json_integer(rd_kafka_Node_id(node)) : json_null(), "members",
-            members_as_json(group), "partitions", rows_as_json(group)));
+        print_json(json_pack("{s:s, s:s, s:o, s:o, s:o, s:o}", "group", info->id, "state", state,
+            "assignor", json_text(info->assignor), "coordinator",
+            info->coordinator_host ? json_integer(info->coordinator_id) : json_null(), "members",
+            members_as_json(info), "partitions", rows_as_json(group)));
         return;
     }
-    if (group->info.members_hidden)
+    if (info->members_hidden)
         terminal_print(
-            "Group %s: %s, members of the consumer protocol are not shown", group->id, state);
+            "Group %s: %s, members of the consumer protocol are not shown", info->id, state);
     else
         terminal_print(
-            "Group %s: %s, %zu member%s", group->id, state, members, members == 1 ? "" : "s");
-    if (assignor && *assignor)
-        terminal_print(", assignor %s", assignor);
-    if (node)
-        terminal_print(
-            ", coordinator %s:%d", rd_kafka_Node_host(node), (int)rd_kafka_Node_port(node));
+            "Group %s: %s, %zu member%s", info->id, state, members, members == 1 ? "" : "s");
+    if (info->assignor)
+        terminal_print(", assignor %s", info->assignor);
+    if (info->coordinator_host)
+        terminal_print(", coordinator %s:%d", info->coordinator_host, info->coordinator_port);
     terminal_print("\n");
     print_rows(group);
 }
@@ -310,15 +197,15 @@ static void print_group(const struct group *group)
 static int groups_describe_run(struct settings *base)
 {
     struct common *common = container_of(base, struct common, settings);
-    struct group group = { .id = base->arguments.items[0] };
+    struct group group = { 0 };
 
     int code = session_start(&group.session, common);
     if (!code)
-        code = fetch_group(&group);
+        code = fetch_group(&group, base->arguments.items[0]);
     if (!code)
         print_group(&group);
     group_info_done(&group.info);
-    mem_free(group.rows);
+    offsets_done(&group.partitions);
     session_close(&group.session);
     return code;
 }
@@ -338,9 +225,12 @@ const struct command groups_describe_command = {
     .name = "describe",
     .synopsis = "GROUP [OPTION]...",
     .summary = "Show members, committed offsets and lag of a group.",
-    .details = "Examples:\n"
-               "  millrace groups describe readers\n"
-               "  millrace groups describe readers --json | jq '[.partitions[].lag] | add'\n",
+    .details =
+        "END stops at the first open transaction. With -X isolation.level=read_uncommitted it is\n"
+        "the high watermark, which kafka-consumer-groups shows.\n\n"
+        "Examples:\n"
+        "  millrace groups describe readers\n"
+        "  millrace groups describe readers --json | jq '[.partitions[].lag] | add'\n",
     .shared = common_options,
     .arguments_min = 1,
     .arguments_max = 1,

@@ -1,18 +1,15 @@
 /* groups_delete.c - `millrace groups delete`: deletes groups with their committed offsets. */
-#include <stdio.h>
-
 #include "protocol/base/mem.h"
 #include "protocol/text/terminal.h"
 #include "tools/commands/groups/groups.h"
-#include "tools/kafka/session.h"
+#include "tools/kafka/admin.h"
 
-enum { ARGUMENTS_MAX = 10000, WHAT_SIZE = 512 };
+enum { ARGUMENTS_MAX = 10000 };
 
 /* Print why a group was not deleted. Returns the exit code. */
 static int delete_failed(struct session *session, const char *group, const rd_kafka_error_t *error)
 {
     rd_kafka_resp_err_t code = rd_kafka_error_code(error);
-    char what[WHAT_SIZE];
 
     if (code == RD_KAFKA_RESP_ERR_NON_EMPTY_GROUP) {
         command_error(&session->common->settings,
@@ -23,8 +20,8 @@ static int delete_failed(struct session *session, const char *group, const rd_ka
         command_error(&session->common->settings, "there is no group '%s'", group);
         return EXIT_FAILED;
     }
-    (void)snprintf(what, sizeof(what), "group '%s'", group);
-    return session_failed(session, what, code, rd_kafka_error_string(error));
+    return admin_check(
+        session, admin_failure(code, rd_kafka_error_string(error), "group '%s'", group));
 }
 
 static int report_results(struct session *session, rd_kafka_event_t *event)
@@ -51,36 +48,34 @@ static int report_results(struct session *session, rd_kafka_event_t *event)
     return worst;
 }
 
+static int delete_all(struct session *session, const struct texts *names)
+{
+    struct admin_call call = admin_begin(session, RD_KAFKA_ADMIN_OP_DELETEGROUPS);
+    rd_kafka_DeleteGroup_t **groups = mem_zalloc(names->count, sizeof(rd_kafka_DeleteGroup_t *));
+    rd_kafka_event_t *event;
+
+    for (size_t i = 0; i < names->count; i++)
+        groups[i] = rd_kafka_DeleteGroup_new(names->items[i]);
+    rd_kafka_DeleteGroups(session->rk, groups, names->count, call.options, call.queue);
+    rd_kafka_DeleteGroup_destroy_array(groups, names->count);
+    mem_free(groups);
+    int code = admin_check(session, admin_await(session, call, "delete groups", &event));
+    if (code)
+        return code;
+    code = report_results(session, event);
+    rd_kafka_event_destroy(event);
+    return code;
+}
+
 static int groups_delete_run(struct settings *base)
 {
-    struct common *common = container_of(base, struct common, settings);
-    size_t count = base->arguments.count;
-    const struct rd_kafka_metadata *metadata;
     struct session session;
 
-    int code = session_start(&session, common);
+    int code = session_start(&session, container_of(base, struct common, settings));
     if (!code)
-        code = session_metadata(&session, NULL, &metadata);
-    if (!code) {
-        rd_kafka_metadata_destroy(metadata);
-        rd_kafka_AdminOptions_t *options =
-            session_admin_options(&session, RD_KAFKA_ADMIN_OP_DELETEGROUPS);
-        rd_kafka_queue_t *queue = rd_kafka_queue_new(session.rk);
-        rd_kafka_DeleteGroup_t **groups = mem_zalloc(count, sizeof(rd_kafka_DeleteGroup_t *));
-        rd_kafka_event_t *event;
-        for (size_t i = 0; i < count; i++)
-            groups[i] = rd_kafka_DeleteGroup_new(base->arguments.items[i]);
-        rd_kafka_DeleteGroups(session.rk, groups, count, options, queue);
-        code = session_await(&session, queue, "delete groups", &event);
-        if (!code) {
-            code = report_results(&session, event);
-            rd_kafka_event_destroy(event);
-        }
-        rd_kafka_DeleteGroup_destroy_array(groups, count);
-        mem_free(groups);
-        rd_kafka_queue_destroy(queue);
-        rd_kafka_AdminOptions_destroy(options);
-    }
+        code = session_connect(&session);
+    if (!code)
+        code = delete_all(&session, &base->arguments);
     session_close(&session);
     return code;
 }

@@ -13,7 +13,7 @@
 #include "tools/kafka/group_info.h"
 #include "tools/kafka/targets.h"
 
-enum { ARGUMENTS_MAX = 10000, WHAT_SIZE = 512 };
+enum { ARGUMENTS_MAX = 10000 };
 
 struct reset_settings {
     struct common common;
@@ -38,7 +38,7 @@ struct reset {
     const struct reset_settings *settings;
     struct session session;
     struct group_info info;
-    struct targets targets;
+    struct offsets targets;
 };
 
 static int refuse(const struct reset *reset)
@@ -51,20 +51,18 @@ static int refuse(const struct reset *reset)
 
 static int refuse_members(const struct reset *reset)
 {
-    size_t count = rd_kafka_ConsumerGroupDescription_member_count(reset->info.description);
+    size_t count = reset->info.member_count;
 
     if (reset->info.members_hidden)
         return refuse(reset);
     if (count == 0)
         return EXIT_DONE;
-    const rd_kafka_MemberDescription_t *member =
-        rd_kafka_ConsumerGroupDescription_member(reset->info.description, 0);
+    const struct member_info *member = &reset->info.members[0];
     command_error(&reset->settings->common.settings,
         "group '%s' has %zu member%s (%s at %s%s); stop %s first, because a member commits its own "
         "offsets",
-        reset->info.id, count, count == 1 ? "" : "s", rd_kafka_MemberDescription_client_id(member),
-        rd_kafka_MemberDescription_host(member), count == 1 ? "" : ", ...",
-        count == 1 ? "it" : "them");
+        reset->info.id, count, count == 1 ? "" : "s", member->client_id, member->host,
+        count == 1 ? "" : ", ...", count == 1 ? "it" : "them");
     return EXIT_FAILED;
 }
 
@@ -72,16 +70,15 @@ static int refuse_members(const struct reset *reset)
 static int add_targets(struct reset *reset)
 {
     const struct texts *arguments = &reset->settings->common.settings.arguments;
-    const rd_kafka_topic_partition_list_t *offsets = reset->info.offsets;
+    const rd_kafka_topic_partition_list_t *offsets = reset->info.committed;
 
     for (size_t i = 1; i < arguments->count; i++) {
         int code = targets_add_named(&reset->targets, &reset->session, arguments->items[i]);
         if (code)
             return code;
     }
-    for (int i = 0; offsets && arguments->count == 1 && i < offsets->cnt; i++)
-        if (offsets->elems[i].offset >= 0)
-            targets_add(&reset->targets, offsets->elems[i].topic, offsets->elems[i].partition);
+    for (int i = 0; arguments->count == 1 && i < offsets->cnt; i++)
+        (void)offsets_add(&reset->targets, offsets->elems[i].topic, offsets->elems[i].partition);
     if (reset->targets.count > 0)
         return EXIT_DONE;
     command_error(&reset->settings->common.settings,
@@ -94,7 +91,7 @@ static int add_targets(struct reset *reset)
 static int check_offsets(const struct reset *reset)
 {
     for (size_t i = 0; i < reset->targets.count; i++) {
-        const struct target *target = &reset->targets.items[i];
+        const struct partition_offsets *target = &reset->targets.items[i];
         if (target->offset >= target->low)
             continue;
         command_error(&reset->settings->common.settings,
@@ -105,60 +102,15 @@ static int check_offsets(const struct reset *reset)
     return EXIT_DONE;
 }
 
-static void add_old_offsets(struct reset *reset)
-{
-    const rd_kafka_topic_partition_list_t *offsets = reset->info.offsets;
-
-    for (int i = 0; offsets && i < offsets->cnt; i++) {
-        const rd_kafka_topic_partition_t *item = &offsets->elems[i];
-        struct target *target = targets_get(&reset->targets, item->topic, item->partition);
-        if (target && item->offset >= 0)
-            target->before = item->offset;
-    }
-}
-
-static int check_results(struct reset *reset, const rd_kafka_group_result_t *result)
-{
-    const rd_kafka_error_t *error = rd_kafka_group_result_error(result);
-    const rd_kafka_topic_partition_list_t *list = rd_kafka_group_result_partitions(result);
-    rd_kafka_resp_err_t first = error ? rd_kafka_error_code(error) : RD_KAFKA_RESP_ERR_NO_ERROR;
-    char what[WHAT_SIZE];
-
-    (void)snprintf(what, sizeof(what), "group '%s'", reset->info.id);
-    for (int i = 0; !first && list && i < list->cnt; i++) {
-        first = list->elems[i].err;
-        (void)snprintf(what, sizeof(what), "group '%s', %s [%" PRId32 "]", reset->info.id,
-            list->elems[i].topic, list->elems[i].partition);
-    }
-    if (!first)
-        return EXIT_DONE;
-    if (first != RD_KAFKA_RESP_ERR_UNKNOWN_MEMBER_ID)
-        return session_failed(&reset->session, what, first, NULL);
-    return refuse(reset);
-}
-
 static int commit(struct reset *reset)
 {
-    rd_kafka_topic_partition_list_t *list = targets_list(&reset->targets);
-    rd_kafka_AdminOptions_t *options =
-        session_admin_options(&reset->session, RD_KAFKA_ADMIN_OP_ALTERCONSUMERGROUPOFFSETS);
-    rd_kafka_AlterConsumerGroupOffsets_t *request =
-        rd_kafka_AlterConsumerGroupOffsets_new(reset->info.id, list);
-    rd_kafka_event_t *event;
+    rd_kafka_topic_partition_list_t *list = offsets_as_list(&reset->targets);
+    struct failure failure = group_commit_offsets(&reset->session, reset->info.id, list);
 
-    rd_kafka_AlterConsumerGroupOffsets(reset->session.rk, &request, 1, options, reset->info.queue);
-    int code = session_await(&reset->session, reset->info.queue, "reset", &event);
-    if (!code) {
-        size_t count;
-        code = check_results(
-            reset, rd_kafka_AlterConsumerGroupOffsets_result_groups(
-                       rd_kafka_event_AlterConsumerGroupOffsets_result(event), &count)[0]);
-        rd_kafka_event_destroy(event);
-    }
-    rd_kafka_AlterConsumerGroupOffsets_destroy(request);
-    rd_kafka_AdminOptions_destroy(options);
     rd_kafka_topic_partition_list_destroy(list);
-    return code;
+    if (failure.error == RD_KAFKA_RESP_ERR_UNKNOWN_MEMBER_ID && !failure.of_request)
+        return refuse(reset);
+    return admin_check(&reset->session, failure);
 }
 
 static void print_as_json(const struct reset *reset)
@@ -166,12 +118,12 @@ static void print_as_json(const struct reset *reset)
     json_t *list = json_array();
 
     for (size_t i = 0; i < reset->targets.count; i++) {
-        const struct target *target = &reset->targets.items[i];
+        const struct partition_offsets *target = &reset->targets.items[i];
         (void)json_array_append_new(
             list, json_pack("{s:s, s:i, s:o, s:I}", "topic", target->topic, "partition",
                       (int)target->partition, "old",
-                      target->before < 0 ? json_null() : json_integer(target->before), "new",
-                      (json_int_t)target->offset));
+                      json_known(group_info_offset(&reset->info, target->topic, target->partition)),
+                      "new", (json_int_t)target->offset));
     }
     print_json(json_pack("{s:s, s:b, s:o}", "group", reset->info.id, "dry_run",
         (int)reset->settings->dry_run, "partitions", list));
@@ -184,13 +136,14 @@ static void print_as_table(const struct reset *reset)
 
     table_init(&table, heads, ARRAY_COUNT(heads));
     for (size_t i = 0; i < reset->targets.count; i++) {
-        const struct target *target = &reset->targets.items[i];
+        const struct partition_offsets *target = &reset->targets.items[i];
+        int64_t old = group_info_offset(&reset->info, target->topic, target->partition);
         table_cell(&table, "%s", target->topic);
         table_cell(&table, "%" PRId32, target->partition);
-        if (target->before < 0)
+        if (old < 0)
             table_cell(&table, "-");
         else
-            table_cell(&table, "%" PRId64, target->before);
+            table_cell(&table, "%" PRId64, old);
         table_cell(&table, "%" PRId64, target->offset);
     }
     table_print(&table, stdout);
@@ -213,7 +166,7 @@ static int groups_reset_run(struct settings *base)
     if (!code)
         code = session_start(&reset.session, &settings->common);
     if (!code)
-        code = group_info_fetch(&reset.info, &reset.session, base->arguments.items[0]);
+        code = group_info_load(&reset.session, base->arguments.items[0], &reset.info);
     if (!code)
         code = refuse_members(&reset);
     if (!code)
@@ -222,16 +175,14 @@ static int groups_reset_run(struct settings *base)
         code = targets_find(&reset.targets, &reset.session, &when);
     if (!code)
         code = check_offsets(&reset);
-    if (!code) {
-        add_old_offsets(&reset);
-        code = settings->dry_run ? EXIT_DONE : commit(&reset);
-    }
+    if (!code && !settings->dry_run)
+        code = commit(&reset);
     if (!code && settings->common.json)
         print_as_json(&reset);
     else if (!code)
         print_as_table(&reset);
     group_info_done(&reset.info);
-    targets_done(&reset.targets);
+    offsets_done(&reset.targets);
     session_close(&reset.session);
     return code;
 }

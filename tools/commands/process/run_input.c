@@ -6,6 +6,7 @@
 #include "protocol/base/mem.h"
 #include "tools/commands/process/run.h"
 #include "tools/kafka/message.h"
+#include "tools/kafka/offsets.h"
 #include "tools/kafka/start.h"
 
 enum { BATCH_MAX = 1000, WAIT_MS = 100, ERROR_TEXT_SIZE = 512 };
@@ -57,7 +58,7 @@ static int open_source(struct reading *reading, struct source *source, const cha
     for (size_t i = 0; i < source->count && !code; i++) {
         struct partition *partition = &source->partitions[i];
         partition->id = (int32_t)i;
-        code = session_range(
+        code = offsets_range(
             &reading->session, topic, partition->id, &partition->start, &partition->end);
         partition->over = partition->start >= partition->end;
     }

@@ -7,6 +7,7 @@
 #include "protocol/formats/json/json.h"
 #include "protocol/kafka/record.h"
 #include "tools/kafka/message.h"
+#include "tools/kafka/offsets.h"
 
 enum { BATCH_RECORDS = 5000, BATCH_BYTES = 4 << 20, WAIT_MS = 100 };
 
@@ -93,19 +94,20 @@ static int open_topic(
     struct sql_kafka *kafka = context;
     const struct rd_kafka_metadata *metadata;
     char *name = mem_strndup((const char *)topic.data, topic.len);
-    struct sql_offsets *offsets = NULL;
+    struct offsets ranges = { 0 };
     int code = session_topic(&kafka->session, name, false, &metadata);
     if (!code) {
-        *ret_count = (size_t)metadata->topics[0].partition_cnt;
+        offsets_add_metadata(&ranges, metadata, -1);
         rd_kafka_metadata_destroy(metadata);
-        offsets = mem_zalloc(*ret_count + 1, sizeof(*offsets));
+        code = offsets_find_ranges(&kafka->session, &ranges);
     }
-    for (size_t i = 0; !code && i < *ret_count; i++)
-        code = session_range(&kafka->session, name, (int32_t)i, &offsets[i].start, &offsets[i].end);
+    *ret = code ? NULL : mem_zalloc(ranges.count + 1, sizeof(**ret));
+    *ret_count = ranges.count;
+    for (size_t i = 0; !code && i < ranges.count; i++)
+        (*ret)[i] =
+            (struct sql_offsets){ .start = ranges.items[i].low, .end = ranges.items[i].high };
+    offsets_done(&ranges);
     mem_free(name);
-    if (code)
-        mem_free(offsets);
-    *ret = code ? NULL : offsets;
     return code ? -EIO : 0;
 }
 
@@ -114,12 +116,13 @@ static int find_time(void *context, struct bytes topic, int32_t partition, int64
 {
     struct sql_kafka *kafka = context;
     char *name = mem_strndup((const char *)topic.data, topic.len);
-    rd_kafka_resp_err_t error =
-        session_find_time(&kafka->session, name, partition, time_ms < 0 ? 0 : time_ms, end, ret);
-    if (error)
-        (void)session_failed(&kafka->session, name, error, NULL);
+    struct offsets list = { 0 };
+    const struct partition_offsets *found = offsets_add(&list, name, partition);
+    int code = offsets_find(&kafka->session, &list, time_ms < 0 ? 0 : time_ms);
+    *ret = found->offset < 0 ? end : found->offset;
+    offsets_done(&list);
     mem_free(name);
-    return error ? -EIO : 0;
+    return code ? -EIO : 0;
 }
 
 static void put_topic(void *context, const char *name)

@@ -15,8 +15,8 @@
 #include "protocol/base/mem.h"
 #include "protocol/text/terminal.h"
 #include "tools/cli/table.h"
+#include "tools/kafka/admin.h"
 #include "tools/kafka/metadata.h"
-#include "tools/kafka/session.h"
 
 enum { ERROR_TEXT_SIZE = 512, ARGUMENTS_MAX = 10000 };
 
@@ -116,10 +116,8 @@ static int report_results(struct session *session, const struct outcome *outcome
         bool harmless = error && error == outcome->harmless;
         const char *result = error ? rd_kafka_err2name(error) : outcome->done;
         if (error && !harmless) {
-            char what[ERROR_TEXT_SIZE];
-            (void)snprintf(what, sizeof(what), "topic %s", name);
             const char *text = rd_kafka_topic_result_error_string(results[i]);
-            int failed = session_failed(session, what, error, text && *text ? text : NULL);
+            int failed = admin_check(session, admin_failure(error, text, "topic %s", name));
             code = code > failed ? code : failed;
         } else if (!session->common->json) {
             terminal_print("%s: %s\n", name, harmless ? outcome->harmless_text : outcome->done);
@@ -197,14 +195,9 @@ static int await_leaders(
 {
     int code = EXIT_DONE;
 
-    for (size_t i = 0; i < count && !code; i++) {
-        const struct rd_kafka_metadata *metadata;
-        if (rd_kafka_topic_result_error(results[i]))
-            continue;
-        code = session_topic(session, rd_kafka_topic_result_name(results[i]), true, &metadata);
-        if (!code)
-            rd_kafka_metadata_destroy(metadata);
-    }
+    for (size_t i = 0; i < count && !code; i++)
+        if (!rd_kafka_topic_result_error(results[i]))
+            code = session_partitions(session, rd_kafka_topic_result_name(results[i]), true, NULL);
     return code;
 }
 
@@ -215,13 +208,11 @@ static int create_all(struct session *session, const struct create_settings *set
                                          ? RD_KAFKA_RESP_ERR_TOPIC_ALREADY_EXISTS
                                          : RD_KAFKA_RESP_ERR_NO_ERROR,
         "created", "exists already" };
-    rd_kafka_AdminOptions_t *options =
-        session_admin_options(session, RD_KAFKA_ADMIN_OP_CREATETOPICS);
-    rd_kafka_queue_t *queue = rd_kafka_queue_new(session->rk);
+    struct admin_call call = admin_begin(session, RD_KAFKA_ADMIN_OP_CREATETOPICS);
     rd_kafka_event_t *event;
 
-    rd_kafka_CreateTopics(session->rk, topics, count, options, queue);
-    int code = session_await(session, queue, "create", &event);
+    rd_kafka_CreateTopics(session->rk, topics, count, call.options, call.queue);
+    int code = admin_check(session, admin_await(session, call, "create", &event));
     if (!code) {
         size_t result_count;
         const rd_kafka_topic_result_t **results = rd_kafka_CreateTopics_result_topics(
@@ -231,8 +222,6 @@ static int create_all(struct session *session, const struct create_settings *set
         code = code ? code : waited;
         rd_kafka_event_destroy(event);
     }
-    rd_kafka_queue_destroy(queue);
-    rd_kafka_AdminOptions_destroy(options);
     return code;
 }
 
@@ -275,13 +264,11 @@ static int delete_all(struct session *session, const struct delete_settings *set
     const struct outcome outcome = { settings->if_exists ? RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART
                                                          : RD_KAFKA_RESP_ERR_NO_ERROR,
         "deleted", "is not there" };
-    rd_kafka_AdminOptions_t *options =
-        session_admin_options(session, RD_KAFKA_ADMIN_OP_DELETETOPICS);
-    rd_kafka_queue_t *queue = rd_kafka_queue_new(session->rk);
+    struct admin_call call = admin_begin(session, RD_KAFKA_ADMIN_OP_DELETETOPICS);
     rd_kafka_event_t *event;
 
-    rd_kafka_DeleteTopics(session->rk, topics, count, options, queue);
-    int code = session_await(session, queue, "delete", &event);
+    rd_kafka_DeleteTopics(session->rk, topics, count, call.options, call.queue);
+    int code = admin_check(session, admin_await(session, call, "delete", &event));
     if (!code) {
         size_t result_count;
         const rd_kafka_topic_result_t **results = rd_kafka_DeleteTopics_result_topics(
@@ -289,8 +276,6 @@ static int delete_all(struct session *session, const struct delete_settings *set
         code = report_results(session, &outcome, results, result_count);
         rd_kafka_event_destroy(event);
     }
-    rd_kafka_queue_destroy(queue);
-    rd_kafka_AdminOptions_destroy(options);
     return code;
 }
 

@@ -7,14 +7,13 @@
  * another broker and remove the new ones.
  */
 #include <string.h>
-#include <time.h>
 
 #include "protocol/base/mem.h"
 #include "protocol/text/terminal.h"
 #include "tools/commands/topics/topics.h"
-#include "tools/kafka/topic_configs.h"
+#include "tools/kafka/topic_admin.h"
 
-enum { ERROR_TEXT_SIZE = 512, PARTITIONS_MAX = 1000000, RETRY_MS = 50 };
+enum { PARTITIONS_MAX = 1000000 };
 
 struct alter_settings {
     struct common common;
@@ -145,14 +144,13 @@ static int await_settings(struct alter *alter)
         json_decref(own);
         if (code || applied)
             return code;
-        if (session_now_ms() > end) {
+        if (!session_pause(end)) {
             command_error(&alter->settings->common.settings,
                 "%s: the cluster accepted the settings but reports others; see: millrace topics "
                 "describe %s",
                 alter->topic, alter->topic);
             return EXIT_FAILED;
         }
-        (void)nanosleep(&(struct timespec){ .tv_nsec = RETRY_MS * 1000000L }, NULL);
     }
 }
 
@@ -164,7 +162,8 @@ static int alter_settings(struct alter *alter)
     if (!code)
         code = change_own(alter);
     if (!code)
-        code = topic_configs_replace(&alter->session, alter->topic, alter->own);
+        code = admin_check(
+            &alter->session, topic_configs_replace(&alter->session, alter->topic, alter->own));
     return code ? code : await_settings(alter);
 }
 
@@ -173,15 +172,12 @@ static int alter_settings(struct alter *alter)
 /* Get the number of partitions, and check the wanted one before anything changes. */
 static int check_partitions(struct alter *alter)
 {
-    const struct rd_kafka_metadata *metadata;
     int wanted = (int)alter->settings->partitions;
 
-    int code = session_topic(&alter->session, alter->topic, false, &metadata);
+    int code = session_partitions(&alter->session, alter->topic, false, &alter->partitions_before);
     if (code)
         return code;
-    alter->partitions_before = metadata->topics[0].partition_cnt;
     alter->partitions = wanted ? wanted : alter->partitions_before;
-    rd_kafka_metadata_destroy(metadata);
     if (alter->partitions >= alter->partitions_before)
         return EXIT_DONE;
     command_error(&alter->settings->common.settings,
@@ -189,60 +185,19 @@ static int check_partitions(struct alter *alter)
     return EXIT_FAILED;
 }
 
-/* Wait until the new partitions have leaders. */
-static int await_partitions(struct alter *alter)
-{
-    int64_t end = session_now_ms() + session_timeout_ms(&alter->session);
-    int count = 0;
-
-    while (count < alter->partitions && session_now_ms() < end) {
-        const struct rd_kafka_metadata *metadata;
-        int code = session_topic(&alter->session, alter->topic, false, &metadata);
-        if (code)
-            return code;
-        count = metadata->topics[0].partition_cnt;
-        rd_kafka_metadata_destroy(metadata);
-        if (count < alter->partitions)
-            (void)nanosleep(&(struct timespec){ .tv_nsec = RETRY_MS * 1000000L }, NULL);
-    }
-    return EXIT_DONE;
-}
-
 /* Add the missing partitions. With `check_only` the cluster only checks whether it would do so. */
 static int add_partitions(struct alter *alter, bool check_only)
 {
     struct session *session = &alter->session;
-    char text[ERROR_TEXT_SIZE];
+    int32_t count;
 
     if (alter->partitions == alter->partitions_before)
         return EXIT_DONE;
-    rd_kafka_NewPartitions_t *request =
-        rd_kafka_NewPartitions_new(alter->topic, (size_t)alter->partitions, text, sizeof(text));
-    if (!request)
-        return session_failed(session, alter->topic, RD_KAFKA_RESP_ERR__INVALID_ARG, text);
-    rd_kafka_AdminOptions_t *options =
-        session_admin_options(session, RD_KAFKA_ADMIN_OP_CREATEPARTITIONS);
-    rd_kafka_queue_t *queue = rd_kafka_queue_new(session->rk);
-    rd_kafka_event_t *event;
-    (void)rd_kafka_AdminOptions_set_validate_only(options, check_only, text, sizeof(text));
-    rd_kafka_CreatePartitions(session->rk, &request, 1, options, queue);
-    int code = session_await(session, queue, "add partitions", &event);
-    if (!code) {
-        size_t count;
-        const rd_kafka_topic_result_t *result = rd_kafka_CreatePartitions_result_topics(
-            rd_kafka_event_CreatePartitions_result(event), &count)[0];
-        rd_kafka_resp_err_t error = rd_kafka_topic_result_error(result);
-        if (error)
-            code = session_failed(
-                session, alter->topic, error, rd_kafka_topic_result_error_string(result));
-        else if (!check_only)
-            code = await_partitions(alter);
-        rd_kafka_event_destroy(event);
-    }
-    rd_kafka_queue_destroy(queue);
-    rd_kafka_AdminOptions_destroy(options);
-    rd_kafka_NewPartitions_destroy(request);
-    return code;
+    int code = admin_check(
+        session, topic_admin_add_partitions(session, alter->topic, alter->partitions, check_only));
+    if (code || check_only)
+        return code;
+    return session_await_partitions(session, alter->topic, alter->partitions, &count);
 }
 
 /* ---- output --------------------------------------------------------------------------------- */

@@ -9,22 +9,22 @@
 #include "tools/cli/table.h"
 #include "tools/commands/topics/topics.h"
 #include "tools/kafka/metadata.h"
-#include "tools/kafka/topic_configs.h"
+#include "tools/kafka/offsets.h"
+#include "tools/kafka/topic_admin.h"
 
 enum { ARGUMENTS_MAX = 10000 };
 
 struct description {
     const struct rd_kafka_metadata *metadata; /* metadata of one topic */
-    int64_t *low, *high; /* offsets of each partition, in the order of the metadata */
-    json_t *configs;     /* {"key": "value"}, without defaults */
+    struct offsets ranges;                    /* in the order of the metadata */
+    json_t *configs;                          /* {"key": "value"}, without defaults */
 };
 
 static void description_done(struct description *description)
 {
     if (description->metadata)
         rd_kafka_metadata_destroy(description->metadata);
-    mem_free(description->low);
-    mem_free(description->high);
+    offsets_done(&description->ranges);
     json_decref(description->configs);
 }
 
@@ -37,15 +37,10 @@ static int topic_describe(
         description->metadata = NULL;
         return code;
     }
-    const struct rd_kafka_metadata_topic *topic = &description->metadata->topics[0];
-    size_t count = (size_t)topic->partition_cnt;
-    metadata_sort_partitions(topic);
-    description->low = mem_zalloc(count + 1, sizeof(int64_t));
-    description->high = mem_zalloc(count + 1, sizeof(int64_t));
+    metadata_sort_partitions(&description->metadata->topics[0]);
+    offsets_add_metadata(&description->ranges, description->metadata, -1);
     description->configs = json_object();
-    for (size_t i = 0; i < count && !code; i++)
-        code = session_range(
-            session, name, topic->partitions[i].id, &description->low[i], &description->high[i]);
+    code = offsets_find_ranges(session, &description->ranges);
     return code ? code : topic_configs_read(session, name, description->configs, NULL);
 }
 
@@ -60,7 +55,8 @@ static json_t *description_as_json(const struct description *description)
             json_pack("{s:i, s:i, s:o, s:o, s:I, s:I}", "partition", p->id, "leader", p->leader,
                 "replicas", metadata_ids_as_json(p->replicas, p->replica_cnt), "isr",
                 metadata_ids_as_json(p->isrs, p->isr_cnt), "earliest",
-                (json_int_t)description->low[i], "latest", (json_int_t)description->high[i]));
+                (json_int_t)description->ranges.items[i].low, "latest",
+                (json_int_t)description->ranges.items[i].high));
     }
     return json_pack("{s:s, s:o, s:O}", "name", topic->topic, "partitions", partitions, "configs",
         description->configs);
@@ -91,8 +87,8 @@ static void print_partitions(const struct description *description)
         table_cell(&table, "%s", (const char *)ids.data);
         ids_as_text(p->isrs, p->isr_cnt, &ids);
         table_cell(&table, "%s", (const char *)ids.data);
-        table_cell(&table, "%" PRId64, description->low[i]);
-        table_cell(&table, "%" PRId64, description->high[i]);
+        table_cell(&table, "%" PRId64, description->ranges.items[i].low);
+        table_cell(&table, "%" PRId64, description->ranges.items[i].high);
     }
     table_print(&table, stdout);
     table_done(&table);

@@ -5,9 +5,10 @@
 #include "protocol/text/terminal.h"
 #include "tools/cli/table.h"
 #include "tools/commands/topics/topics.h"
+#include "tools/kafka/admin.h"
 #include "tools/kafka/targets.h"
 
-enum { ARGUMENTS_MAX = 10000, WHAT_SIZE = 512 };
+enum { ARGUMENTS_MAX = 10000 };
 
 struct trim_settings {
     struct common common;
@@ -29,7 +30,7 @@ static const struct option trim_options[] = {
 #undef FIELD
 
 /* Put the first offset after the deletion into the targets, as the cluster reports it. */
-static int read_results(struct targets *targets, struct session *session, rd_kafka_event_t *event)
+static int read_results(struct offsets *targets, struct session *session, rd_kafka_event_t *event)
 {
     const rd_kafka_topic_partition_list_t *list =
         rd_kafka_DeleteRecords_result_offsets(rd_kafka_event_DeleteRecords_result(event));
@@ -37,51 +38,45 @@ static int read_results(struct targets *targets, struct session *session, rd_kaf
 
     for (int i = 0; i < list->cnt; i++) {
         const rd_kafka_topic_partition_t *item = &list->elems[i];
-        struct target *target = targets_get(targets, item->topic, item->partition);
+        struct partition_offsets *target = offsets_get(targets, item->topic, item->partition);
         if (!target)
             continue;
         target->offset = item->err ? target->low : item->offset;
-        if (!item->err)
-            continue;
-        char what[WHAT_SIZE];
-        (void)snprintf(what, sizeof(what), "%s [%" PRId32 "]", item->topic, item->partition);
-        int code = session_failed(session, what, item->err,
+        const char *text =
             item->err == RD_KAFKA_RESP_ERR_POLICY_VIOLATION
                 ? "the cleanup.policy of the topic does not allow to delete its oldest records"
-                : NULL);
+                : NULL;
+        int code = admin_check(session,
+            admin_failure(item->err, text, "%s [%" PRId32 "]", item->topic, item->partition));
         worst = worst > code ? worst : code;
     }
     return worst;
 }
 
-static int delete_records(struct targets *targets, struct session *session)
+static int delete_records(struct offsets *targets, struct session *session)
 {
-    rd_kafka_topic_partition_list_t *list = targets_list(targets);
-    rd_kafka_AdminOptions_t *options =
-        session_admin_options(session, RD_KAFKA_ADMIN_OP_DELETERECORDS);
-    rd_kafka_queue_t *queue = rd_kafka_queue_new(session->rk);
+    struct admin_call call = admin_begin(session, RD_KAFKA_ADMIN_OP_DELETERECORDS);
+    rd_kafka_topic_partition_list_t *list = offsets_as_list(targets);
     rd_kafka_DeleteRecords_t *request = rd_kafka_DeleteRecords_new(list);
     rd_kafka_event_t *event;
 
-    rd_kafka_DeleteRecords(session->rk, &request, 1, options, queue);
-    int code = session_await(session, queue, "trim", &event);
-    if (!code) {
-        code = read_results(targets, session, event);
-        rd_kafka_event_destroy(event);
-    }
+    rd_kafka_DeleteRecords(session->rk, &request, 1, call.options, call.queue);
     rd_kafka_DeleteRecords_destroy(request);
-    rd_kafka_queue_destroy(queue);
-    rd_kafka_AdminOptions_destroy(options);
     rd_kafka_topic_partition_list_destroy(list);
+    int code = admin_check(session, admin_await(session, call, "trim", &event));
+    if (code)
+        return code;
+    code = read_results(targets, session, event);
+    rd_kafka_event_destroy(event);
     return code;
 }
 
-static void print_as_json(const struct targets *targets, bool dry_run)
+static void print_as_json(const struct offsets *targets, bool dry_run)
 {
     json_t *list = json_array();
 
     for (size_t i = 0; i < targets->count; i++) {
-        const struct target *target = &targets->items[i];
+        const struct partition_offsets *target = &targets->items[i];
         (void)json_array_append_new(
             list, json_pack("{s:s, s:i, s:I, s:I, s:I}", "topic", target->topic, "partition",
                       (int)target->partition, "old_earliest", (json_int_t)target->low, "earliest",
@@ -90,7 +85,7 @@ static void print_as_json(const struct targets *targets, bool dry_run)
     print_json(json_pack("{s:b, s:o}", "dry_run", (int)dry_run, "partitions", list));
 }
 
-static void print_as_table(const struct targets *targets, bool dry_run)
+static void print_as_table(const struct offsets *targets, bool dry_run)
 {
     static const char *const heads[] = { "TOPIC", ">PARTITION", ">OLD EARLIEST", ">EARLIEST",
         ">LATEST", ">DELETED" };
@@ -98,7 +93,7 @@ static void print_as_table(const struct targets *targets, bool dry_run)
 
     table_init(&table, heads, ARRAY_COUNT(heads));
     for (size_t i = 0; i < targets->count; i++) {
-        const struct target *target = &targets->items[i];
+        const struct partition_offsets *target = &targets->items[i];
         table_cell(&table, "%s", target->topic);
         table_cell(&table, "%" PRId32, target->partition);
         table_cell(&table, "%" PRId64, target->low);
@@ -115,7 +110,7 @@ static void print_as_table(const struct targets *targets, bool dry_run)
 static int topics_trim_run(struct settings *base)
 {
     struct trim_settings *settings = container_of(base, struct trim_settings, common.settings);
-    struct targets targets = { 0 };
+    struct offsets targets = { 0 };
     struct session session = { 0 };
     struct when when;
 
@@ -142,7 +137,7 @@ static int topics_trim_run(struct settings *base)
         else
             print_as_table(&targets, settings->dry_run);
     }
-    targets_done(&targets);
+    offsets_done(&targets);
     session_close(&session);
     return code;
 }

@@ -113,20 +113,20 @@ static void follow_loop(struct follow *follow)
 
 /* Start to read the partitions at their ends. */
 static rd_kafka_resp_err_t start_partitions(
-    struct follow *follow, struct cluster *cluster, struct place *places, size_t count)
+    struct follow *follow, struct cluster *cluster, struct offsets *ends)
 {
-    rd_kafka_resp_err_t error = cluster_offsets(cluster, places, count, RD_KAFKA_OFFSET_END);
+    rd_kafka_resp_err_t error = offsets_try(&cluster->session, ends, RD_KAFKA_OFFSET_END);
 
-    for (size_t i = 0; i < count && !error; i++) {
-        int64_t offset = places[i].offset < 0 ? RD_KAFKA_OFFSET_END : places[i].offset;
-        if (rd_kafka_consume_start_queue(follow->topic, places[i].partition, offset, follow->queue))
+    for (size_t i = 0; i < ends->count && !error; i++) {
+        int64_t offset = ends->items[i].offset < 0 ? RD_KAFKA_OFFSET_END : ends->items[i].offset;
+        if (rd_kafka_consume_start_queue(
+                follow->topic, ends->items[i].partition, offset, follow->queue))
             error = rd_kafka_last_error();
     }
     return error;
 }
 
-static void follow_places(
-    struct console *console, struct http *http, struct place *places, size_t count)
+static void follow_partitions(struct console *console, struct http *http, struct offsets *ends)
 {
     struct follow follow = { .http = http,
         .reader = reader_take(&console->readers, true),
@@ -137,19 +137,18 @@ static void follow_places(
         http_error(http, 500, "cannot create a client");
         return;
     }
-    follow.topic = rd_kafka_topic_new(follow.reader->session.rk, places[0].topic, NULL);
+    follow.topic = rd_kafka_topic_new(follow.reader->session.rk, ends->items[0].topic, NULL);
     follow.queue = rd_kafka_queue_new(follow.reader->session.rk);
-    rd_kafka_resp_err_t error = follow.topic
-                                    ? start_partitions(&follow, &console->cluster, places, count)
-                                    : rd_kafka_last_error();
+    rd_kafka_resp_err_t error =
+        follow.topic ? start_partitions(&follow, &console->cluster, ends) : rd_kafka_last_error();
     if (error) {
-        cluster_failed(&console->cluster, http, places[0].topic, error, NULL);
+        cluster_failed(&console->cluster, http, ends->items[0].topic, error, NULL);
     } else {
         http_start_stream(http, "text/event-stream");
         follow_loop(&follow);
     }
-    for (size_t i = 0; i < count && follow.topic; i++)
-        (void)rd_kafka_consume_stop(follow.topic, places[i].partition);
+    for (size_t i = 0; i < ends->count && follow.topic; i++)
+        (void)rd_kafka_consume_stop(follow.topic, ends->items[i].partition);
     if (follow.topic)
         rd_kafka_topic_destroy(follow.topic);
     rd_kafka_queue_destroy(follow.queue);
@@ -163,17 +162,12 @@ void follow_topic(struct console *console, struct http *http, const char *name)
 {
     const struct rd_kafka_metadata *metadata;
     int32_t partition;
-    size_t count = 0;
+    struct offsets ends = { 0 };
 
     if (!records_topic(console, http, &metadata, &partition))
         return;
-    const struct rd_kafka_metadata_topic *topic = &metadata->topics[0];
-    struct place *places = mem_zalloc((size_t)topic->partition_cnt, sizeof(*places));
-    for (int i = 0; i < topic->partition_cnt; i++)
-        if (partition < 0 || topic->partitions[i].id == partition)
-            places[count++] =
-                (struct place){ .topic = topic->topic, .partition = topic->partitions[i].id };
-    follow_places(console, http, places, count);
-    mem_free(places);
+    offsets_add_metadata(&ends, metadata, partition);
+    follow_partitions(console, http, &ends);
+    offsets_done(&ends);
     rd_kafka_metadata_destroy(metadata);
 }

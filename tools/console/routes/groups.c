@@ -1,24 +1,13 @@
-/*
- * groups.c - see groups.h.
- *
- * The lag of a group needs its committed offsets. They are requested for the partitions of which a
- * committed offset is known and for those that members of the group read. All partitions are
- * searched only from time to time.
- */
+/* groups.c - see groups.h. */
 #include "tools/console/routes/groups.h"
-
-#include <stdlib.h>
 
 #include "protocol/base/mem.h"
 #include "tools/cli/when.h"
 #include "tools/console/console.h"
-#include "tools/console/lag.h"
 
 enum {
     LIST_VALID_MS = 2000,
     LAGS_MS = 2000, /* time to update the lags of one list */
-    SEARCH_AGAIN_MS = 60000,
-    SEARCH_EMPTY_MS = 5000, /* if no committed offset was found */
 };
 
 void groups_open(struct groups *groups, struct cluster *cluster, struct readers *readers)
@@ -28,229 +17,108 @@ void groups_open(struct groups *groups, struct cluster *cluster, struct readers 
     history_open(&groups->lags);
 }
 
-/* ---- the groups that are known -------------------------------------------------------------- */
-
-static int by_name(const void *a, const void *b)
-{
-    return strcmp(((const struct known_group *)a)->name, ((const struct known_group *)b)->name);
-}
-
-static void known_free(struct known_group *group)
-{
-    mem_free(group->name);
-    if (group->committed)
-        rd_kafka_topic_partition_list_destroy(group->committed);
-}
-
-/* Replace the known groups by those of the listing, and keep what is known about them. */
-static void replace_known(
-    struct groups *groups, const rd_kafka_ConsumerGroupListing_t **listings, size_t count)
-{
-    struct known_group *known = mem_zalloc(count + 1, sizeof(*known));
-
-    for (size_t i = 0; i < count; i++) {
-        struct known_group *group = &known[i], *old = NULL;
-        *group = (struct known_group){
-            .name = mem_strdup(rd_kafka_ConsumerGroupListing_group_id(listings[i])), .lag = -1
-        };
-        if (groups->count > 0)
-            old = bsearch(group, groups->known, groups->count, sizeof(*old), by_name);
-        if (old && old->committed) {
-            group->committed = old->committed;
-            group->searched_ms = old->searched_ms;
-            group->lag = old->lag;
-            old->committed = NULL;
-        }
-    }
-    for (size_t i = 0; i < groups->count; i++)
-        known_free(&groups->known[i]);
-    mem_free(groups->known);
-    groups->known = known;
-    groups->count = count;
-}
-
 /* ---- lags ----------------------------------------------------------------------------------- */
 
-static void add_assigned(
-    rd_kafka_topic_partition_list_t *wanted, const rd_kafka_ConsumerGroupDescription_t *description)
-{
-    size_t members = description ? rd_kafka_ConsumerGroupDescription_member_count(description) : 0;
-
-    for (size_t m = 0; m < members; m++) {
-        const rd_kafka_MemberAssignment_t *assignment = rd_kafka_MemberDescription_assignment(
-            rd_kafka_ConsumerGroupDescription_member(description, m));
-        const rd_kafka_topic_partition_list_t *list =
-            assignment ? rd_kafka_MemberAssignment_partitions(assignment) : NULL;
-        for (int i = 0; list && i < list->cnt; i++)
-            (void)rd_kafka_topic_partition_list_add(
-                wanted, list->elems[i].topic, list->elems[i].partition);
-    }
-}
-
-/* Request the committed offsets of a group. */
-static void update_committed(struct known_group *group, struct lag_cluster *lags,
-    const rd_kafka_ConsumerGroupDescription_t *description)
-{
-    int64_t now_ms = session_now_ms();
-    int64_t valid_ms =
-        group->committed && group->committed->cnt > 0 ? SEARCH_AGAIN_MS : SEARCH_EMPTY_MS;
-    bool search = !group->committed || now_ms - group->searched_ms > valid_ms;
-    rd_kafka_topic_partition_list_t *wanted = NULL, *found;
-
-    if (!search) {
-        wanted = rd_kafka_topic_partition_list_copy(group->committed);
-        add_assigned(wanted, description);
-    }
-    if (!lag_committed(lags, group->name, wanted, &found)) {
-        if (group->committed)
-            rd_kafka_topic_partition_list_destroy(group->committed);
-        group->committed = found;
-        group->searched_ms = search ? now_ms : group->searched_ms;
-    }
-    if (wanted)
-        rd_kafka_topic_partition_list_destroy(wanted);
-}
-
-/* Update the lags of the groups, as many as there is time for. */
-static rd_kafka_resp_err_t update_lags(struct groups *groups, struct console_reader *reader,
-    const rd_kafka_ConsumerGroupDescription_t **descriptions)
+/* Get the committed offsets of as many groups as there is time for. The others keep NULL. */
+static void fetch_committed(
+    struct groups *groups, const struct offsets *partitions, struct group_list *list, bool is_old)
 {
     int64_t end_ms = session_now_ms() + LAGS_MS;
-    struct lag_cluster lags;
 
-    rd_kafka_resp_err_t error = lag_cluster_open(&lags, groups->cluster, reader);
-    if (error)
-        return error;
-    rd_kafka_topic_partition_list_t **lists =
-        mem_zalloc(groups->count + 1, sizeof(rd_kafka_topic_partition_list_t *));
-    size_t first = groups->count ? groups->turn % groups->count : 0, done = 0;
-    for (; done < groups->count && session_now_ms() < end_ms; done++) {
-        size_t i = (first + done) % groups->count;
-        update_committed(&groups->known[i], &lags, descriptions[i]);
-        lists[i] = groups->known[i].committed;
+    for (size_t done = 0; done < list->count && session_now_ms() < end_ms; done++) {
+        struct console_reader *reader = reader_take(groups->readers, false);
+        if (!reader)
+            return;
+        groups->turn %= list->count;
+        struct group_info *group = &list->items[groups->turn++];
+        (void)reader_finish(groups->readers, reader,
+            group_info_committed(&reader->session, partitions, is_old, group));
     }
-    groups->turn = first + done;
-    error = lag_ends(&lags, lists, groups->count);
-    for (size_t i = 0; i < groups->count; i++)
-        if (lists[i])
-            groups->known[i].lag = lag_sum(&lags, lists[i]);
-    mem_free(lists);
-    lag_cluster_done(&lags);
-    return error;
+}
+
+/* Return the sum of the lags, or -1 if there is no committed offset or an end offset is unknown. */
+static int64_t sum_lags(
+    const rd_kafka_topic_partition_list_t *committed, const struct offsets *ends)
+{
+    int64_t sum = committed->cnt > 0 ? 0 : -1;
+
+    for (int i = 0; i < committed->cnt && sum >= 0; i++) {
+        const rd_kafka_topic_partition_t *one = &committed->elems[i];
+        int64_t lag = offsets_lag(one->offset, offsets_get(ends, one->topic, one->partition)->high);
+        sum = lag < 0 ? -1 : sum + lag;
+    }
+    return sum;
 }
 
 /* ---- the list ------------------------------------------------------------------------------- */
 
-static void write_list(struct groups *groups, const rd_kafka_ConsumerGroupListing_t **listings,
-    const rd_kafka_ConsumerGroupDescription_t **descriptions)
+static void write_list(
+    struct groups *groups, const struct group_list *list, const struct offsets *ends)
 {
-    struct history_entry *entries = mem_zalloc(groups->count + 1, sizeof(*entries));
-    json_t *list = json_array();
+    struct history_entry *entries = mem_zalloc(list->count + 1, sizeof(*entries));
+    json_t *rows = json_array(), *lags = json_object();
 
-    for (size_t i = 0; i < groups->count; i++) {
-        const struct known_group *group = &groups->known[i];
-        size_t members =
-            descriptions[i] ? rd_kafka_ConsumerGroupDescription_member_count(descriptions[i]) : 0;
-        bool simple = rd_kafka_ConsumerGroupListing_is_simple_consumer_group(listings[i]);
-        entries[i] = (struct history_entry){ group->name, group->lag };
+    for (size_t i = 0; i < list->count; i++) {
+        const struct group_info *group = &list->items[i];
+        const json_t *last = json_object_get(groups->last_lags, group->id);
+        int64_t lag = last ? json_integer_value(last) : -1;
+        if (group->committed)
+            lag = sum_lags(group->committed, ends);
+        (void)json_object_set_new_nocheck(lags, group->id, json_integer(lag));
+        entries[i] = (struct history_entry){ group->id, lag };
         (void)json_array_append_new(
-            list, json_pack("{s:o, s:s, s:s, s:I, s:o}", "name", json_text(group->name), "state",
-                      rd_kafka_consumer_group_state_name(
-                          rd_kafka_ConsumerGroupListing_state(listings[i])),
-                      "type", simple ? "simple" : "consumer", "members", (json_int_t)members, "lag",
-                      group->lag < 0 ? json_null() : json_integer(group->lag)));
+            rows, json_pack("{s:o, s:s, s:s, s:I, s:o}", "name", json_text(group->id), "state",
+                      rd_kafka_consumer_group_state_name(group->state), "type",
+                      group->simple ? "simple" : "consumer", "members",
+                      (json_int_t)group->member_count, "lag", json_known(lag)));
     }
-    history_add(&groups->lags, when_now_ms(), entries, groups->count);
+    history_add(&groups->lags, when_now_ms(), entries, list->count);
     mem_free(entries);
+    json_decref(groups->last_lags);
+    groups->last_lags = lags;
     json_decref(groups->list);
-    groups->list = json_pack("{s:o}", "groups", list);
+    groups->list = json_pack("{s:o}", "groups", rows);
 }
 
-/* Describe the groups of the listing. `ret` gets a description for each, or NULL; they belong to
- * the event that the function returns, which may be NULL. */
-static rd_kafka_event_t *describe(struct groups *groups, struct console_reader *reader,
-    rd_kafka_queue_t *queue, const rd_kafka_ConsumerGroupDescription_t **ret)
+/* Get the members and the committed offsets of the groups, and the end offsets for their lags. */
+static rd_kafka_resp_err_t fetch_details(
+    struct groups *groups, struct group_list *list, struct offsets *ends)
 {
-    const char **names = mem_zalloc(groups->count + 1, sizeof(char *));
-    size_t count = 0;
+    /* Kafka lists the states from 2.6 on. */
+    bool is_old = list->items[0].state == RD_KAFKA_CONSUMER_GROUP_STATE_UNKNOWN;
+    struct console_reader *reader = reader_take(groups->readers, false);
+    struct offsets partitions = { 0 };
 
-    for (size_t i = 0; i < groups->count; i++)
-        names[i] = groups->known[i].name;
-    rd_kafka_AdminOptions_t *options =
-        cluster_admin_options(groups->cluster, RD_KAFKA_ADMIN_OP_DESCRIBECONSUMERGROUPS);
-    rd_kafka_DescribeConsumerGroups(reader->session.rk, names, groups->count, options, queue);
-    rd_kafka_event_t *event = reader_await(reader, groups->cluster, queue);
-    const rd_kafka_ConsumerGroupDescription_t **found = NULL;
-    if (event && !rd_kafka_event_error(event))
-        found = rd_kafka_DescribeConsumerGroups_result_groups(
-            rd_kafka_event_DescribeConsumerGroups_result(event), &count);
-    for (size_t i = 0; i < count && i < groups->count; i++) /* in the order of the request */
-        ret[i] = found[i];
-    rd_kafka_AdminOptions_destroy(options);
-    mem_free(names);
-    return event;
-}
-
-static int by_group_id(const void *a, const void *b)
-{
-    const rd_kafka_ConsumerGroupListing_t *const *left = a, *const *right = b;
-
-    return strcmp(rd_kafka_ConsumerGroupListing_group_id(*left),
-        rd_kafka_ConsumerGroupListing_group_id(*right));
-}
-
-/* Make the list from the response to ListConsumerGroups. */
-static rd_kafka_resp_err_t read_listing(struct groups *groups, struct console_reader *reader,
-    rd_kafka_event_t *event, rd_kafka_queue_t *queue)
-{
-    const rd_kafka_ListConsumerGroups_result_t *result =
-        rd_kafka_event_ListConsumerGroups_result(event);
-    rd_kafka_resp_err_t error = RD_KAFKA_RESP_ERR_NO_ERROR;
-    rd_kafka_event_t *described = NULL;
-    size_t count, error_count;
-    const rd_kafka_ConsumerGroupListing_t **listings =
-        rd_kafka_ListConsumerGroups_result_valid(result, &count);
-    const rd_kafka_error_t **errors =
-        rd_kafka_ListConsumerGroups_result_errors(result, &error_count);
-
-    if (count == 0 && error_count > 0)
-        return rd_kafka_error_code(errors[0]);
-    if (count > 0)
-        qsort(listings, count, sizeof(rd_kafka_ConsumerGroupListing_t *), by_group_id);
-    replace_known(groups, listings, count);
-    const rd_kafka_ConsumerGroupDescription_t **descriptions =
-        mem_zalloc(count + 1, sizeof(rd_kafka_ConsumerGroupDescription_t *));
-    if (count > 0) {
-        described = describe(groups, reader, queue, descriptions);
-        error = update_lags(groups, reader, descriptions);
-    }
-    if (!error)
-        write_list(groups, listings, descriptions);
-    mem_free(descriptions);
-    if (described)
-        rd_kafka_event_destroy(described);
+    if (reader) /* a group that cannot be described is still listed */
+        (void)reader_finish(groups->readers, reader,
+            group_info_describe(&reader->session, list->items, list->count));
+    rd_kafka_resp_err_t error = cluster_partitions(groups->cluster, &partitions);
+    if (error)
+        return error;
+    fetch_committed(groups, &partitions, list, is_old);
+    error = cluster_ends(groups->cluster, &partitions, list->items, list->count, ends);
+    offsets_done(&partitions);
     return error;
 }
 
 static rd_kafka_resp_err_t make_list(struct groups *groups)
 {
     struct console_reader *reader = reader_take(groups->readers, false);
+    struct offsets ends = { 0 };
+    struct group_list list;
 
     if (!reader)
         return RD_KAFKA_RESP_ERR__FAIL;
-    rd_kafka_queue_t *queue = rd_kafka_queue_new(reader->session.rk);
-    rd_kafka_AdminOptions_t *options =
-        cluster_admin_options(groups->cluster, RD_KAFKA_ADMIN_OP_LISTCONSUMERGROUPS);
-    rd_kafka_ListConsumerGroups(reader->session.rk, options, queue);
-    rd_kafka_event_t *event = reader_await(reader, groups->cluster, queue);
-    rd_kafka_resp_err_t error = event ? rd_kafka_event_error(event) : RD_KAFKA_RESP_ERR__TIMED_OUT;
+    rd_kafka_resp_err_t error =
+        reader_finish(groups->readers, reader, group_list_fetch(&reader->session, &list));
+    if (list.count > 0)
+        error = fetch_details(groups, &list, &ends);
+    else if (list.failure_count > 0)
+        error = list.failures[0].error;
     if (!error)
-        error = read_listing(groups, reader, event, queue);
-    if (event)
-        rd_kafka_event_destroy(event);
-    rd_kafka_AdminOptions_destroy(options);
-    rd_kafka_queue_destroy(queue);
-    reader_return(groups->readers, reader, false);
+        write_list(groups, &list, &ends);
+    offsets_done(&ends);
+    group_list_done(&list);
     return error;
 }
 

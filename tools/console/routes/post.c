@@ -51,7 +51,7 @@ static int open_producer(struct cluster *cluster, struct session *session)
     rd_kafka_conf_t *conf = cluster_conf(cluster, session);
     int code = EXIT_DONE;
 
-    (void)snprintf(timeout_ms, sizeof(timeout_ms), "%d", cluster_timeout_ms(cluster));
+    (void)snprintf(timeout_ms, sizeof(timeout_ms), "%d", session_timeout_ms(&cluster->session));
     (void)snprintf(size_max, sizeof(size_max), "%d", HTTP_BODY_MAX);
     rd_kafka_conf_set_dr_msg_cb(conf, delivered);
     for (size_t i = 0; i < ARRAY_COUNT(properties) && !code; i++)

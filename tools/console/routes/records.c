@@ -45,54 +45,38 @@ bool records_topic(struct console *console, struct http *http, const struct rd_k
 
 /* The partitions to search, with their offsets. */
 struct scope {
-    struct place *starts, *ends, *times;
+    struct offsets ranges;
     struct search_part *parts;
     size_t count;
 };
 
 static void scope_done(struct scope *scope)
 {
-    mem_free(scope->starts);
-    mem_free(scope->ends);
-    mem_free(scope->times);
+    offsets_done(&scope->ranges);
     mem_free(scope->parts);
-}
-
-static int by_partition(const void *a, const void *b)
-{
-    const struct place *left = a, *right = b;
-
-    return (left->partition > right->partition) - (left->partition < right->partition);
 }
 
 /* Find the first and the end offset of each partition that has a leader. */
 static rd_kafka_resp_err_t scope_open(struct scope *scope, struct cluster *cluster,
     const struct rd_kafka_metadata_topic *topic, int32_t partition)
 {
-    size_t count = (size_t)topic->partition_cnt;
+    struct offsets *ranges = &scope->ranges;
 
-    *scope = (struct scope){ .starts = mem_zalloc(count, sizeof(struct place)),
-        .ends = mem_zalloc(count, sizeof(struct place)),
-        .times = mem_zalloc(count, sizeof(struct place)),
-        .parts = mem_zalloc(count, sizeof(struct search_part)) };
-    for (size_t i = 0; i < count; i++)
+    *scope = (struct scope){ 0 };
+    for (int i = 0; i < topic->partition_cnt; i++)
         if (topic->partitions[i].leader >= 0 &&
             (partition < 0 || topic->partitions[i].id == partition))
-            scope->starts[scope->count++] =
-                (struct place){ .topic = topic->topic, .partition = topic->partitions[i].id };
-    if (scope->count == 0)
+            (void)offsets_add(ranges, topic->topic, topic->partitions[i].id);
+    if (ranges->count == 0)
         return RD_KAFKA_RESP_ERR_LEADER_NOT_AVAILABLE;
-    qsort(scope->starts, scope->count, sizeof(*scope->starts), by_partition);
-    memcpy(scope->ends, scope->starts, scope->count * sizeof(*scope->ends));
-    memcpy(scope->times, scope->starts, scope->count * sizeof(*scope->times));
-    rd_kafka_resp_err_t error =
-        cluster_offsets(cluster, scope->starts, scope->count, RD_KAFKA_OFFSET_BEGINNING);
-    if (!error)
-        error = cluster_offsets(cluster, scope->ends, scope->count, RD_KAFKA_OFFSET_END);
+    offsets_sort(ranges);
+    rd_kafka_resp_err_t error = offsets_try_ranges(&cluster->session, ranges);
+    scope->count = ranges->count;
+    scope->parts = mem_zalloc(scope->count, sizeof(*scope->parts));
     for (size_t i = 0; i < scope->count; i++)
-        scope->parts[i] = (struct search_part){ .id = scope->starts[i].partition,
-            .low = scope->starts[i].offset,
-            .high = scope->ends[i].offset };
+        scope->parts[i] = (struct search_part){ .id = ranges->items[i].partition,
+            .low = ranges->items[i].low,
+            .high = ranges->items[i].high };
     return error;
 }
 
@@ -102,11 +86,11 @@ static rd_kafka_resp_err_t scope_open(struct scope *scope, struct cluster *clust
 static rd_kafka_resp_err_t limit_by_time(
     struct scope *scope, struct cluster *cluster, int64_t time_ms, bool end)
 {
-    rd_kafka_resp_err_t error = cluster_offsets(cluster, scope->times, scope->count, time_ms);
+    rd_kafka_resp_err_t error = offsets_try(&cluster->session, &scope->ranges, time_ms);
 
     for (size_t i = 0; i < scope->count && !error; i++) {
         struct search_part *part = &scope->parts[i];
-        int64_t offset = scope->times[i].offset;
+        int64_t offset = scope->ranges.items[i].offset;
         if (offset < 0 || offset > part->high) /* there is no such record */
             offset = part->high;
         if (end)

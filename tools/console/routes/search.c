@@ -286,7 +286,7 @@ rd_kafka_resp_err_t search_run(struct search *search, struct readers *readers)
         search->error = rd_kafka_last_error();
     int64_t now_ms = session_now_ms();
     search->end_ms = now_ms + SEARCH_MS;
-    search->latest_ms = now_ms + cluster_timeout_ms(readers->cluster);
+    search->latest_ms = now_ms + session_timeout_ms(&readers->cluster->session);
     if (!search->error)
         search_loop(search);
     return_rest(search);

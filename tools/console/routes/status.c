@@ -32,9 +32,9 @@ static json_t *millrace_status(struct console *console)
         return NULL;
     json_t *status = control_get(console, "/v1/status");
     const char *id = json_string_value(json_object_get(status, "cluster_id"));
-    char *wanted =
-        id ? rd_kafka_clusterid(console->cluster.session.rk, cluster_timeout_ms(&console->cluster))
-           : NULL;
+    char *wanted = id ? rd_kafka_clusterid(console->cluster.session.rk,
+                            session_timeout_ms(&console->cluster.session))
+                      : NULL;
     bool same = wanted && strcmp(wanted, id) == 0;
 
     if (wanted)
@@ -102,7 +102,7 @@ void status_cluster(struct console *console, struct http *http, const char *name
     }
     for (int i = 0; i < metadata->topic_cnt; i++)
         partitions += metadata->topics[i].partition_cnt;
-    char *id = rd_kafka_clusterid(cluster->session.rk, cluster_timeout_ms(cluster));
+    char *id = rd_kafka_clusterid(cluster->session.rk, session_timeout_ms(&cluster->session));
     json_t *status = millrace_status(console);
     const char *version = json_string_value(json_object_get(status, "version"));
     cluster_respond(http, 200,

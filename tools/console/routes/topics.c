@@ -21,63 +21,23 @@ void topics_open(struct console_topics *topics, struct console *console)
 
 /* ---- the list ------------------------------------------------------------------------------- */
 
-/* First and end offsets of all partitions that have a leader, in the order of the metadata. */
-struct ranges {
-    struct place *starts, *ends;
-    size_t count;
-};
-
-static rd_kafka_resp_err_t ranges_get(
-    struct cluster *cluster, const struct rd_kafka_metadata *metadata, struct ranges *ret)
-{
-    size_t total = 0, count = 0;
-
-    for (int t = 0; t < metadata->topic_cnt; t++)
-        total += (size_t)metadata->topics[t].partition_cnt;
-    ret->starts = mem_zalloc(total + 1, sizeof(*ret->starts));
-    ret->ends = mem_zalloc(total + 1, sizeof(*ret->ends));
-    for (int t = 0; t < metadata->topic_cnt; t++) {
-        const struct rd_kafka_metadata_topic *topic = &metadata->topics[t];
-        for (int p = 0; p < topic->partition_cnt; p++)
-            if (topic->partitions[p].leader >= 0)
-                ret->starts[count++] =
-                    (struct place){ .topic = topic->topic, .partition = topic->partitions[p].id };
-    }
-    memcpy(ret->ends, ret->starts, count * sizeof(*ret->ends));
-    ret->count = count;
-    rd_kafka_resp_err_t error =
-        cluster_offsets(cluster, ret->starts, count, RD_KAFKA_OFFSET_BEGINNING);
-    return error ? error : cluster_offsets(cluster, ret->ends, count, RD_KAFKA_OFFSET_END);
-}
-
-static void ranges_done(struct ranges *ranges)
-{
-    mem_free(ranges->starts);
-    mem_free(ranges->ends);
-}
-
 struct totals {
     int64_t records, ends; /* -1: an offset is unknown */
 };
 
-/* Add up the partitions of a topic. `*at` is the index of its first partition in `ranges`, and
- * moves to that of the next topic. */
+/* Add up the partitions of a topic. */
 static struct totals count_records(
-    const struct ranges *ranges, const struct rd_kafka_metadata_topic *topic, size_t *at)
+    const struct offsets *ranges, const struct rd_kafka_metadata_topic *topic)
 {
     struct totals totals = { 0 };
     bool known = true;
 
     for (int p = 0; p < topic->partition_cnt; p++) {
-        if (topic->partitions[p].leader < 0) {
-            known = false;
-            continue;
-        }
-        int64_t start = ranges->starts[*at].offset, end = ranges->ends[*at].offset;
-        ++*at;
-        known = known && start >= 0 && end >= 0;
-        totals.records += end > start ? end - start : 0;
-        totals.ends += end;
+        const struct partition_offsets *one =
+            offsets_get(ranges, topic->topic, topic->partitions[p].id);
+        known = known && one->low >= 0 && one->high >= 0;
+        totals.records += one->high > one->low ? one->high - one->low : 0;
+        totals.ends += one->high;
     }
     return known ? totals : (struct totals){ -1, -1 };
 }
@@ -106,16 +66,16 @@ static void write_topic(struct out *out, const struct rd_kafka_metadata_topic *t
 
 /* Write the list, after a sample of all end offsets for the rates. */
 static void write_list(struct console_topics *topics, const struct rd_kafka_metadata *metadata,
-    const struct ranges *ranges)
+    const struct offsets *ranges)
 {
-    size_t at = 0, count = (size_t)metadata->topic_cnt;
+    size_t count = (size_t)metadata->topic_cnt;
     struct history_entry *entries = mem_zalloc(count + 1, sizeof(*entries));
     int64_t *records = mem_zalloc(count + 1, sizeof(*records)), now_ms = when_now_ms();
     struct out *out = &topics->list;
     json_t *sizes = status_topic_sizes(topics->console);
 
     for (size_t t = 0; t < count; t++) {
-        struct totals totals = count_records(ranges, &metadata->topics[t], &at);
+        struct totals totals = count_records(ranges, &metadata->topics[t]);
         records[t] = totals.records;
         entries[t] = (struct history_entry){ metadata->topics[t].topic, totals.ends };
     }
@@ -136,16 +96,17 @@ static void write_list(struct console_topics *topics, const struct rd_kafka_meta
 static rd_kafka_resp_err_t make_list(struct console_topics *topics)
 {
     const struct rd_kafka_metadata *metadata;
-    struct ranges ranges;
+    struct offsets ranges = { 0 };
 
     rd_kafka_resp_err_t error = cluster_metadata(topics->cluster, NULL, &metadata);
     if (error)
         return error;
     metadata_sort_topics(metadata);
-    error = ranges_get(topics->cluster, metadata, &ranges);
+    offsets_add_metadata(&ranges, metadata, -1);
+    error = offsets_try_ranges(&topics->cluster->session, &ranges);
     if (!error)
         write_list(topics, metadata, &ranges);
-    ranges_done(&ranges);
+    offsets_done(&ranges);
     rd_kafka_metadata_destroy(metadata);
     return error;
 }

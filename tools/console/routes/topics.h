@@ -1,4 +1,4 @@
-/* topics.h - the list of all topics with their numbers of records, and the details of one topic. */
+/* topics.h - the list of all topics with their numbers of records. */
 #ifndef TOOLS_CONSOLE_ROUTES_TOPICS_H
 #define TOOLS_CONSOLE_ROUTES_TOPICS_H
 
