@@ -13,26 +13,28 @@ static struct out key_of(struct bytes name)
     return key;
 }
 
-static const char *text_of(const json_t *json, const char *name)
+static char *text_of(const json_t *json, const char *name)
 {
     const char *text = json_string_value(json_object_get(json, name));
-    return text ? text : "";
+    return mem_strdup(text ? text : "");
 }
 
 /* Read the value of an entry. Returns false if it is damaged. */
-static bool read_entry(struct bytes value, struct catalog_entry *ret)
+static bool read_entry(struct bytes value, struct sql_entry *ret)
 {
     json_t *json = json_text_read(value, 0, NULL);
-    *ret = (struct catalog_entry){ .name = text_of(json, "name"),
+    if (!json)
+        return false;
+    *ret = (struct sql_entry){ .name = text_of(json, "name"),
         .declaration = text_of(json, "declaration"),
         .query = text_of(json, "query"),
         .processor = text_of(json, "processor"),
-        .paused = json_is_true(json_object_get(json, "paused")),
-        .json = json };
-    return json;
+        .paused = json_is_true(json_object_get(json, "paused")) };
+    json_decref(json);
+    return true;
 }
 
-bool catalog_find(const struct storage *storage, struct bytes name, struct catalog_entry *ret)
+bool catalog_find(const struct storage *storage, struct bytes name, struct sql_entry *ret)
 {
     struct out key = key_of(name);
     struct bytes value;
@@ -41,34 +43,30 @@ bool catalog_find(const struct storage *storage, struct bytes name, struct catal
     return found && read_entry(value, ret);
 }
 
-void catalog_entry_done(struct catalog_entry *entry)
-{
-    json_decref(entry->json);
-    entry->json = NULL;
-}
-
 struct visit {
-    bool (*each)(void *context, const struct catalog_entry *entry);
+    bool (*each)(void *context, const struct sql_entry *entry);
     void *context;
 };
 
 static bool visit_entry(void *context, struct bytes key, struct bytes value, uint64_t lsn)
 {
     const struct visit *visit = context;
-    struct catalog_entry entry;
-    bool continues = !read_entry(value, &entry) || visit->each(visit->context, &entry);
-    catalog_entry_done(&entry);
+    struct sql_entry entry;
+    if (!read_entry(value, &entry))
+        return true;
+    bool continues = visit->each(visit->context, &entry);
+    sql_entry_done(&entry);
     return continues;
 }
 
 void catalog_each(const struct storage *storage,
-    bool (*each)(void *context, const struct catalog_entry *entry), void *context)
+    bool (*each)(void *context, const struct sql_entry *entry), void *context)
 {
     struct visit visit = { each, context };
     store_each(storage, STORE_SQL, bytes_of("", 0), visit_entry, &visit);
 }
 
-void catalog_put(struct write_batch *writes, const struct catalog_entry *entry)
+void catalog_put(struct write_batch *writes, const struct sql_entry *entry)
 {
     struct out key = key_of(bytes_text(entry->name));
     json_t *json = json_pack("{s:s, s:s, s:s, s:s, s:b}", "name", entry->name, "declaration",
@@ -89,4 +87,41 @@ void catalog_delete(struct write_batch *writes, struct bytes name)
     struct out key = key_of(name);
     write_batch_put(writes, STORE_SQL, bytes_of(key.data, key.len), bytes_of(NULL, 0));
     out_done(&key);
+}
+
+/* ---- for the executor of statements ---------------------------------------------------------- */
+
+static bool find(void *storage, struct bytes name, struct sql_entry *ret)
+{
+    return catalog_find(storage, name, ret);
+}
+
+static bool has_topic(void *storage, struct bytes name)
+{
+    return storage_topic(storage, name);
+}
+
+struct offering {
+    void (*offer)(void *user, const char *name);
+    void *user;
+};
+
+static bool offer_entry(void *context, const struct sql_entry *entry)
+{
+    const struct offering *offering = context;
+    offering->offer(offering->user, entry->name);
+    return true;
+}
+
+static void each_name(void *storage, void (*offer)(void *user, const char *name), void *user)
+{
+    struct offering offering = { offer, user };
+    catalog_each(storage, offer_entry, &offering);
+    for (const struct topic *topic = NULL; (topic = storage_topic_next(storage, topic));)
+        offer(user, topic->name);
+}
+
+struct sql_catalog catalog_of(struct storage *storage)
+{
+    return (struct sql_catalog){ storage, find, has_topic, each_name };
 }

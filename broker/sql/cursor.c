@@ -5,7 +5,7 @@
 #include <inttypes.h>
 
 #include "broker/sql/lists.h"
-#include "processors/sql/adhoc/page.h"
+#include "processors/sql/session/page.h"
 #include "protocol/base/mem.h"
 #include "protocol/formats/json/json.h"
 #include "protocol/text/c_locale.h"
@@ -16,9 +16,11 @@ static void free_cursor(struct sql_cursor *cursor)
     timer_cancel(service->broker->platform->timers, &cursor->timer);
     if (cursor->worker)
         service->workers->stop(service->workers, cursor->worker);
-    cursor_page_done(cursor);
+    sql_run_done(&cursor->run);
+    sql_execution_close(cursor->execution);
+    out_done(&cursor->columns);
+    out_done(&cursor->rows);
     sql_follow_close(service, cursor->follow);
-    mem_free(cursor->select);
     mem_free(cursor->files);
     list_remove(&cursor->link);
     service->cursor_count--;
@@ -53,13 +55,13 @@ static void respond_with_page(struct sql_cursor *cursor, struct sql_call *call)
         &body, cursor->status > 0 ? ",\"next\":\"%" PRIu64 "\"" : ",\"next\":null", cursor->id);
     out_printf(
         &body, ",\"continuous\":%s,\"end\":%zu}", cursor->follow ? "true" : "false", call->end);
-    call->done(call, 200, &body);
+    sql_call_respond(call, 200, &body);
 }
 
 static void respond_with_error(const struct sql_cursor *cursor, struct sql_call *call)
 {
-    if (*cursor->error.text)
-        sql_call_refuse(call, 400, &cursor->error);
+    if (cursor->execution && cursor->execution->state == EXECUTION_FAILED)
+        sql_call_refuse(call, 400, &cursor->execution->error);
     else if (cursor->timed_out)
         sql_call_fail(call, 503, "the query has taken too long");
     else if (cursor->status == -ECANCELED || cursor->status == -ESHUTDOWN)
@@ -124,6 +126,10 @@ static void page_done(struct work_job *job)
 
 static void start_page(struct sql_cursor *cursor)
 {
+    if (cursor->follow) {
+        sql_execution_close(cursor->execution);
+        cursor->execution = sql_follow_select(cursor->service, cursor->follow);
+    }
     cursor->running = true;
     cursor->started_ns = clock_monotonic_ns(cursor->service->broker->platform->clock);
     cursor->job = (struct work_job){ .run = cursor_compute_page, .done = page_done };
@@ -144,7 +150,7 @@ static void take_call(struct sql_cursor *cursor, struct sql_call *call)
         wait_for_rows(cursor);
 }
 
-/* The time of a running page, of the wait for new rows, or of the lease has ended. */
+/* Handle the timeout of a running page, of the wait for new rows, or of the lease. */
 static void time_over(struct timer *timer)
 {
     struct sql_cursor *cursor = container_of(timer, struct sql_cursor, timer);
@@ -170,14 +176,10 @@ void sql_cursors_turn(struct sql_service *service)
 
 /* ---- open and close -------------------------------------------------------------------------- */
 
-/* Return a cursor with a thread; or NULL after responding with an error. Takes over
- * `declarations`. */
-static struct sql_cursor *create_cursor(
-    struct sql_service *service, struct sql_call *call, struct out *declarations)
+/* Return a cursor with a thread; or NULL after responding with an error. */
+static struct sql_cursor *create_cursor(struct sql_service *service, struct sql_call *call)
 {
-    struct out taken = *declarations;
     struct work *worker = NULL;
-    *declarations = (struct out){ 0 };
     int r = 0;
     if (service->stopping)
         sql_call_fail(call, 503, "the broker is stopping");
@@ -185,20 +187,18 @@ static struct sql_cursor *create_cursor(
         sql_call_fail(call, 503, "more than %d queries are open", SQL_CURSORS_MAX);
     else if ((r = service->workers->start(service->workers, "millrace-sql", &worker)) != 0)
         sql_call_fail(call, 503, "can't start a thread for the query: %s", c_strerror(-r));
-    if (!worker) {
-        out_done(&taken);
+    if (!worker)
         return NULL;
-    }
     struct sql_cursor *cursor = mem_zalloc(1, sizeof(*cursor));
     cursor->service = service;
     cursor->worker = worker;
     cursor->id = ++service->last_id;
-    cursor->declarations = taken;
     cursor->timer.fire = time_over;
     cursor->left_ms = call->timeout_ms ? call->timeout_ms : SQL_TIMEOUT_MS;
     cursor->source = service->source.source;
     cursor->source.reads_files = call->files;
     cursor->files = call->files ? mem_strdup(call->files) : NULL;
+    cursor->source.directory = cursor->files;
     cursor->run = (struct sql_run){ .source = &cursor->source,
         .memory_option = "--memory",
         .memory_max = call->memory_max ? call->memory_max : SQL_MEMORY_DEFAULT,
@@ -223,28 +223,21 @@ static void close_cursor(struct sql_cursor *cursor)
         free_cursor(cursor);
 }
 
-void sql_cursor_open(struct sql_service *service, struct sql_call *call, struct bytes select,
-    struct out *declarations)
+void sql_cursor_open(struct sql_service *service, struct sql_call *call, struct follow *follow)
 {
-    struct sql_cursor *cursor = create_cursor(service, call, declarations);
-    if (!cursor)
-        return;
-    cursor->select = mem_strndup((const char *)select.data, select.len);
-    cursor->select_len = select.len;
-    take_call(cursor, call);
-}
-
-void sql_cursor_follow(struct sql_service *service, struct sql_call *call, struct follow *follow,
-    struct out *declarations)
-{
-    struct sql_cursor *cursor = create_cursor(service, call, declarations);
+    struct sql_cursor *cursor = create_cursor(service, call);
     if (!cursor) {
         sql_follow_close(service, follow);
         return;
     }
-    const struct sql_relation *relation = follow->script.relations[0];
-    sql_page_columns(&cursor->columns, relation->columns, relation->column_count);
     cursor->follow = follow;
+    if (follow) {
+        const struct sql_relation *relation = follow->script.relations[0];
+        sql_page_columns(&cursor->columns, relation->columns, relation->column_count);
+    } else {
+        cursor->execution = call->execution;
+        call->execution = NULL;
+    }
     if (!call->gone) {
         take_call(cursor, call);
         return;

@@ -24,32 +24,23 @@ struct sql_cursor {
     int64_t started_ns;
     struct follow *follow; /* of SELECT ... EMIT CHANGES; or NULL */
 
-    /* ---- of the thread, while `running` ---- */
-    struct out declarations;
-    char *select;
-    size_t select_len;
-    bool began;
-    struct sql_source source; /* that of the service, and files */
-    char *files;              /* see sql_call.files */
-    struct sql_script script;
-    struct sql_prepared prepared;
+    /* ---- only the thread may use these while `running` ---- */
+    struct sql_execution *execution; /* with `follow`: of the last page, or NULL */
+    struct sql_source source;        /* that of the service, and the client's files */
+    char *files;                     /* see sql_call.files */
     struct sql_run run;
-    const struct sql_query *query;
     size_t rows_max;
     bool as_text;
 
     /* ---- the page ---- */
-    struct sql_error error;
     int status; /* see sql_run_next */
     struct out columns, rows;
     size_t row_count;
 };
 
-/* The job that computes a page. */
+/* Compute a page, as a job on the thread of the cursor. */
 void cursor_compute_page(struct work_job *job);
 /* Add a row to the page. Returns false if the page is full. */
 bool cursor_add_row(void *context, const struct sql_value *values);
-/* Free what the thread uses, after it has ended. */
-void cursor_page_done(struct sql_cursor *cursor);
 
 #endif

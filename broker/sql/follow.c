@@ -6,7 +6,6 @@
 
 #include "broker/sql/operation.h"
 #include "processors/engine/listing.h"
-#include "processors/sql/catalog/declare.h"
 #include "processors/sql/language/names.h"
 #include "processors/sql/live/module.h"
 #include "protocol/base/mem.h"
@@ -15,7 +14,7 @@
 
 /* ---- start ----------------------------------------------------------------------------------- */
 
-/* Write spaces in the place of LIMIT and its number: the cursor counts the rows. Returns false if
+/* Overwrite LIMIT and its number with spaces: the cursor counts the rows. Returns false if
  * the number is not a constant. */
 static bool take_limit(const struct sql_statement *statement, char *text, struct follow *follow)
 {
@@ -42,21 +41,12 @@ static char *make_query(struct sql_service *service, const struct follow *follow
     const struct sql_statement *statement, const char *select, bool table, struct out *declaration,
     struct sql_error *error)
 {
-    struct out script = { 0 }, text = { 0 };
-    bool valid = sql_service_declare(service, statement->query, &script, error);
+    struct out text = { 0 };
     out_text(&text, table ? "CREATE TABLE " : "CREATE STREAM ");
     sql_name_write(&text, bytes_text(follow->name));
-    out_text(&text, " AS ");
-    size_t before = script.len + text.len;
-    out_printf(&text, "%s", select);
-    out_bytes(&script, text.data, text.len);
-    if (valid && sql_module_check(bytes_of(script.data, script.len), declaration, error)) {
-        uint32_t at = statement->place.at;
-        error->at = at + (error->at > before ? error->at - (uint32_t)before : 0);
-        error->end = at + (error->end > before ? error->end - (uint32_t)before : 0);
-        valid = false;
-    }
-    out_done(&script);
+    out_printf(&text, " AS %s", select);
+    bool valid = sql_catalog_check(&service->catalog, statement, bytes_of(text.data, text.len),
+        sql_module_check, declaration, error);
     char *query = valid ? mem_strndup((const char *)text.data, text.len) : NULL;
     out_done(&text);
     return query;
@@ -64,12 +54,9 @@ static char *make_query(struct sql_service *service, const struct follow *follow
 
 static void query_runs(struct operation *operation)
 {
-    struct out declaration = { 0 };
-    sql_catalog_topic(&declaration, bytes_text(operation->follow->name));
-    sql_cursor_follow(operation->service, operation->call, operation->follow, &declaration);
-    operation->call = NULL;
+    sql_cursor_open(operation->service, operation->call, operation->follow);
     operation->follow = NULL;
-    operation_finish(operation);
+    operation_free(operation);
 }
 
 static void topic_ready(struct operation *operation)
@@ -77,15 +64,14 @@ static void topic_ready(struct operation *operation)
     operation_start_query(operation, query_runs);
 }
 
-void sql_follow_open(
-    struct sql_service *service, struct sql_call *call, const struct sql_statement *statement)
+void sql_follow_open(struct sql_service *service, struct sql_call *call)
 {
+    const struct sql_statement *statement = call->execution->statement;
     struct follow *follow = mem_zalloc(1, sizeof(*follow));
     struct sql_error error = { 0 }, as_table = { 0 };
     struct out declaration = { 0 };
-    size_t len = statement->place.end - statement->place.at;
-    char *select = mem_strndup((const char *)call->text.data + statement->place.at, len),
-         *query = NULL;
+    struct bytes text = call->execution->text;
+    char *select = mem_strndup((const char *)text.data, text.len), *query = NULL;
     (void)snprintf(
         follow->name, sizeof(follow->name), SQL_FOLLOW_PREFIX "%" PRIu64, ++service->last_id);
     if (!take_limit(statement, select, follow)) {
@@ -107,10 +93,10 @@ void sql_follow_open(
     }
     struct operation *operation = operation_create(service, call);
     operation->follow = follow;
-    operation->name = mem_strdup(follow->name);
+    operation->entry.name = mem_strdup(follow->name);
     operation->topic = mem_strdup(follow->name);
-    operation->processor = mem_strdup(follow->name);
-    operation->query = query;
+    operation->entry.processor = mem_strdup(follow->name);
+    operation->entry.query = query;
     error = (struct sql_error){ 0 };
     CHECK(sql_script_read(&follow->script, bytes_of(declaration.data, declaration.len), &error) ==
               0 &&
@@ -132,12 +118,16 @@ bool sql_follow_ready(const struct sql_service *service, struct follow *follow)
     return true;
 }
 
-void sql_follow_select(const struct follow *follow, struct out *out)
+struct sql_execution *sql_follow_select(
+    const struct sql_service *service, const struct follow *follow)
 {
-    out_text(out, "SELECT _key, _value, _offset FROM ");
-    sql_name_write(out, bytes_text(follow->name));
-    out_printf(out, " WHERE _offset >= %" PRId64 " AND _offset < %" PRId64 " ORDER BY _offset",
-        follow->position, follow->page_end);
+    char *text = mem_printf("SELECT _key, _value, _offset FROM \"%s\" WHERE _offset >= %" PRId64
+                            " AND _offset < %" PRId64 " ORDER BY _offset",
+        follow->name, follow->position, follow->page_end);
+    struct sql_execution *execution = sql_execution_open(bytes_text(text));
+    sql_execution_resolve(execution, &service->catalog);
+    mem_free(text);
+    return execution;
 }
 
 /* Append the member of a JSON object that has this name. */
@@ -206,9 +196,9 @@ static void query_ended(struct operation *operation)
 static void delete_query(struct sql_service *service, const char *name)
 {
     struct operation *operation = operation_create(service, NULL);
-    operation->name = mem_strdup(name);
+    operation->entry.name = mem_strdup(name);
     operation->topic = mem_strdup(name);
-    operation->processor = mem_strdup(name);
+    operation->entry.processor = mem_strdup(name);
     operation_stop_query(operation, true, query_ended);
 }
 

@@ -21,12 +21,12 @@ struct follow {
 };
 
 /* Start the query of a SELECT, and open a cursor for it. */
-void sql_follow_open(
-    struct sql_service *service, struct sql_call *call, const struct sql_statement *statement);
+void sql_follow_open(struct sql_service *service, struct sql_call *call);
 /* Choose the rows of the next page. Returns false if there are no new ones. */
 bool sql_follow_ready(const struct sql_service *service, struct follow *follow);
-/* Append the SELECT that reads the records of the page. */
-void sql_follow_select(const struct follow *follow, struct out *out);
+/* Return the SELECT that reads the records of the page. The caller closes it. */
+struct sql_execution *sql_follow_select(
+    const struct sql_service *service, const struct follow *follow);
 /* Append the row of a record, as a JSON array. A row that was deleted has only the columns of its
  * key. */
 void sql_follow_row(
@@ -36,7 +36,7 @@ const char *sql_follow_error(const struct sql_service *service, const struct fol
 /* Delete the query and its topic. */
 void sql_follow_close(struct sql_service *service, struct follow *follow);
 void sql_follow_free(struct follow *follow);
-/* Delete what a crash has left. */
+/* Delete the temporary queries and topics that a crash has left. */
 void sql_follow_clean(struct sql_service *service);
 
 #endif

@@ -3,10 +3,8 @@
 
 #include <errno.h>
 
-#include "broker/sql/operation.h"
-#include "processors/sql/catalog/declare.h"
+#include "broker/sql/service.h"
 #include "processors/sql/language/parse.h"
-#include "processors/sql/rows/written.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/murmur2.h"
 #include "protocol/kafka/record.h"
@@ -15,10 +13,10 @@
 struct inserting {
     struct sql_service *service;
     struct sql_call *call;
-    const struct topic *topic; /* not valid after the commit has begun: it can be deleted */
+    const struct topic *topic; /* not valid once the commit has begun: it may be deleted */
     int32_t partition_count;
-    struct batch_builder *builders; /* of each partition */
-    struct out *batches; /* of each partition: those that are complete, one after the other */
+    struct batch_builder *builders; /* one for each partition */
+    struct out *batches;            /* for each partition, its finished batches */
     struct write_batch writes;
     int64_t now_ms;
     size_t rows;
@@ -138,48 +136,26 @@ static void insert_rows(struct sql_service *service, struct sql_call *call,
     free_inserting(inserting);
 }
 
-static void insert_registered(struct operation *operation, const struct sql_statement *statement)
+void sql_insert_statement(struct sql_service *service, struct sql_call *call)
 {
-    insert_rows(operation->service, operation->call, statement, operation->written);
-}
-
-static void schema_known(struct operation *operation)
-{
-    const struct sql_call *call = operation->call;
-    operation_resume(operation, bytes_of(call->text.data, call->end), insert_registered);
-}
-
-void sql_insert_statement(
-    struct sql_service *service, struct sql_call *call, const struct sql_statement *statement)
-{
-    struct catalog_entry entry;
-    struct sql_error error = { 0 };
+    struct sql_execution *execution = call->execution;
+    struct bytes name = execution->statement->name;
+    struct sql_entry entry;
     struct out text = { 0 };
-    if (catalog_find(service->broker->storage, statement->name, &entry)) {
+    if (catalog_find(service->broker->storage, name, &entry)) {
         out_text(&text, entry.declaration);
-        catalog_entry_done(&entry);
-    } else if (storage_topic(service->broker->storage, statement->name)) {
+        sql_entry_done(&entry);
+    } else if (storage_topic(service->broker->storage, name)) {
         out_text(&text, "CREATE STREAM ");
-        sql_name_write(&text, statement->name);
+        sql_name_write(&text, name);
         out_text(&text, " (value VARCHAR) WITH (format = 'raw')");
     }
-    if (!text.len) {
-        sql_call_fail(call, 404, "there is no stream, table or topic %.*s",
-            (int)statement->name.len, (const char *)statement->name.data);
-        return;
-    }
-    struct operation *operation = operation_create(service, call);
-    operation->written = mem_zalloc(1, sizeof(*operation->written));
-    bool valid = !sql_script_read(operation->written, bytes_of(text.data, text.len), &error);
+    if (!text.len)
+        sql_call_fail(call, 404, "there is no stream, table or topic %.*s", (int)name.len,
+            (const char *)name.data);
+    else if (sql_execution_write(execution, bytes_of(text.data, text.len)))
+        insert_rows(service, call, execution->statement, &execution->script);
+    else /* this leads here again when the registry has answered */
+        sql_call_continue(service, call);
     out_done(&text);
-    if (valid && sql_registry_writes(operation->written->relations[0])) {
-        operation_register(operation, schema_known);
-        return;
-    }
-    if (valid)
-        insert_rows(service, call, statement, operation->written);
-    else
-        sql_call_refuse(call, 400, &error);
-    operation->call = NULL;
-    operation_finish(operation);
 }

@@ -70,7 +70,7 @@ static bool put_processor(void *context, const struct processors_info *info)
 }
 
 struct query_row {
-    const struct catalog_entry *entry;
+    const struct sql_entry *entry;
     struct out *out;
     bool found;
 };
@@ -95,7 +95,7 @@ struct entry_rows {
     bool tables;
 };
 
-static bool put_entry_query(void *context, const struct catalog_entry *entry)
+static bool put_entry_query(void *context, const struct sql_entry *entry)
 {
     const struct entry_rows *rows = context;
     struct query_row row = { entry, rows->out, false };
@@ -113,7 +113,7 @@ static bool put_entry_query(void *context, const struct catalog_entry *entry)
 
 /* ---- streams and tables ---------------------------------------------------------------------- */
 
-static bool put_relation(void *context, const struct catalog_entry *entry)
+static bool put_relation(void *context, const struct sql_entry *entry)
 {
     const struct entry_rows *rows = context;
     struct sql_script script;

@@ -23,25 +23,18 @@ struct operation *operation_create(struct sql_service *service, struct sql_call 
     return operation;
 }
 
-static void operation_free(struct operation *operation)
+void operation_free(struct operation *operation)
 {
-    mem_free(operation->name);
-    mem_free(operation->declaration);
-    mem_free(operation->query);
-    mem_free(operation->processor);
+    sql_entry_done(&operation->entry);
     mem_free(operation->topic);
-    mem_free(operation->properties);
     mem_free(operation->script);
     mem_free(operation->old_declaration);
     mem_free(operation->old_query);
     sql_follow_free(operation->follow);
-    if (operation->written)
-        sql_script_done(operation->written);
-    mem_free(operation->written);
     mem_free(operation);
 }
 
-/* Log what the statement has changed: nothing if it ended before its first step. */
+/* Log what the statement has changed, unless it has ended before its first step. */
 static void log_change(const struct operation *operation)
 {
     struct broker *broker = operation->service->broker;
@@ -51,7 +44,7 @@ static void log_change(const struct operation *operation)
         !audit_has_room(broker, CLIENT_LOG_CHANGE))
         return;
     if (operation->says_declaration)
-        out_printf(&line, "audit: SQL: %s is declared.", operation->name);
+        out_printf(&line, "audit: SQL: %s is declared.", operation->entry.name);
     else
         out_printf(&line, "audit: SQL: %s", operation->message);
     audit_end(broker, CLIENT_LOG_CHANGE, &line);
@@ -62,7 +55,7 @@ void operation_finish(struct operation *operation)
     log_change(operation);
     if (operation->call) {
         char *shown = operation->says_declaration
-                          ? url_passwords_hide(mem_strdup(operation->declaration))
+                          ? url_passwords_hide(mem_strdup(operation->entry.declaration))
                           : NULL;
         sql_call_say(operation->call, "%s", shown ? shown : operation->message);
         mem_free(shown);
@@ -81,24 +74,8 @@ void operation_fail(struct operation *operation, int status, const char *format,
         sql_call_fail(operation->call, status, "%s", text);
     else
         platform_log(operation->service->broker->platform, LOG_WARNING, "query '%s': %s",
-            operation->name, text);
+            operation->entry.name, text);
     operation_free(operation);
-}
-
-void operation_resume(struct operation *operation, struct bytes text,
-    void (*execute)(struct operation *operation, const struct sql_statement *statement))
-{
-    struct sql_error error = { 0 };
-    struct arena arena;
-    arena_init(&arena, SQL_ARENA_MAX);
-    const struct sql_statement *statement = sql_parse(&arena, text, &error);
-    if (statement)
-        execute(operation, statement);
-    else
-        sql_call_fail(operation->call, 400, "%s", error.text);
-    arena_done(&arena);
-    operation->call = NULL;
-    operation_finish(operation);
 }
 
 /* ---- the catalog ----------------------------------------------------------------------------- */
@@ -124,12 +101,10 @@ static void commit(struct operation *operation, void (*next)(struct operation *o
 void operation_move_entry(
     struct operation *operation, const char *before, void (*next)(struct operation *operation))
 {
-    const struct catalog_entry entry = { operation->name, operation->declaration, operation->query,
-        operation->processor, operation->paused, NULL };
     write_batch_init(&operation->writes, stored);
     if (before)
         catalog_delete(&operation->writes, bytes_text(before));
-    catalog_put(&operation->writes, &entry);
+    catalog_put(&operation->writes, &operation->entry);
     commit(operation, next);
 }
 
@@ -141,7 +116,7 @@ void operation_store_entry(struct operation *operation, void (*next)(struct oper
 void operation_delete_entry(struct operation *operation, void (*next)(struct operation *operation))
 {
     write_batch_init(&operation->writes, stored);
-    catalog_delete(&operation->writes, bytes_text(operation->name));
+    catalog_delete(&operation->writes, bytes_text(operation->entry.name));
     commit(operation, next);
 }
 
@@ -153,7 +128,7 @@ static void topic_changed(void *context)
     operation->next(operation);
 }
 
-/* Find a setting that a topic has itself. */
+/* Find a setting of the topic that overrides the broker's default. */
 static const char *own_setting(const struct topic *topic, const char *name)
 {
     for (size_t i = 0; topic && i < topic->entry_count; i++) {
@@ -274,8 +249,10 @@ static bool make_script(
     struct arena arena;
     struct out script = { 0 };
     arena_init(&arena, SQL_ARENA_MAX);
-    const struct sql_statement *statement = sql_parse(&arena, bytes_text(operation->query), error);
-    bool made = statement && sql_service_declare_all(operation->service, statement, &script, error);
+    const struct sql_statement *statement =
+        sql_parse(&arena, bytes_text(operation->entry.query), error);
+    bool made =
+        statement && sql_catalog_declare(&operation->service->catalog, statement, &script, error);
     if (made) {
         struct bytes start = sql_property(statement, "start"),
                      idle = sql_property(statement, "idle");
@@ -288,7 +265,7 @@ static bool make_script(
             memory.data ? (const char *)memory.data : "");
         if (idle.data && sql_interval_text(idle, &idle_ms))
             (void)snprintf(operation->idle, sizeof(operation->idle), "%lld", (long long)idle_ms);
-        out_printf(&script, "%s", operation->query);
+        out_printf(&script, "%s", operation->entry.query);
         mem_free(operation->script);
         operation->script = mem_strndup((const char *)script.data, script.len);
     }
@@ -315,7 +292,7 @@ void operation_start_query(struct operation *operation, void (*next)(struct oper
         operation->settings[count++] = (struct setting){ "state.bytes.max", operation->memory };
     operation->next = next;
     operation->load = (struct processors_load){ .file = "builtin:sql",
-        .name = operation->processor,
+        .name = operation->entry.processor,
         .settings = operation->settings,
         .setting_count = count,
         .replace = operation->replace,
@@ -336,8 +313,9 @@ void operation_stop_query(
     struct operation *operation, bool forget, void (*next)(struct operation *operation))
 {
     operation->next = next;
-    operation->unload = (struct processors_unload){
-        .name = operation->processor, .forget = forget, .keep_dead_letters = true, .done = stopped
-    };
+    operation->unload = (struct processors_unload){ .name = operation->entry.processor,
+        .forget = forget,
+        .keep_dead_letters = true,
+        .done = stopped };
     processors_unload(operation->service->broker->processors, &operation->unload);
 }

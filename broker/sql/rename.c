@@ -1,15 +1,15 @@
 /*
- * rename.c - executes ALTER TABLE a RENAME TO b, which lets a query take the place of another one.
+ * rename.c - executes ALTER TABLE a RENAME TO b, with which one query can replace another.
  *
- * If a query writes b, the statement waits until `a` has read as much. Then one write batch gives
+ * If a query writes b, the statement waits until `a` has caught up. Then one write batch gives
  * the name to the new query, and the old one is deleted with its state and its topic.
  */
 #include <errno.h>
 #include <stdio.h>
 
-#include "broker/sql/declaration.h"
 #include "broker/sql/operation.h"
 #include "processors/engine/listing.h"
+#include "processors/sql/catalog/declaration.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
 
@@ -54,18 +54,18 @@ static void renamed(struct operation *base)
 static void rename_entry(struct renaming *renaming)
 {
     struct operation *base = &renaming->base;
-    char *topic = declaration_topic(base->declaration);
-    char *declaration = declaration_rename(base->declaration, renaming->name, topic);
-    char *query =
-        *base->query ? declaration_rename(base->query, renaming->name, topic) : mem_strdup("");
-    mem_free(base->declaration);
-    mem_free(base->query);
-    base->declaration = declaration;
-    base->query = query;
-    (void)snprintf(
-        base->message, sizeof(base->message), "%s is renamed to %s.", base->name, renaming->name);
-    char *before = base->name;
-    base->name = mem_strdup(renaming->name);
+    char *topic = declaration_topic(base->entry.declaration);
+    char *declaration = declaration_rename(base->entry.declaration, renaming->name, topic);
+    char *query = *base->entry.query ? declaration_rename(base->entry.query, renaming->name, topic)
+                                     : mem_strdup("");
+    mem_free(base->entry.declaration);
+    mem_free(base->entry.query);
+    base->entry.declaration = declaration;
+    base->entry.query = query;
+    (void)snprintf(base->message, sizeof(base->message), "%s is renamed to %s.", base->entry.name,
+        renaming->name);
+    char *before = base->entry.name;
+    base->entry.name = mem_strdup(renaming->name);
     operation_move_entry(base, before, renamed);
     mem_free(before);
     mem_free(topic);
@@ -105,8 +105,8 @@ static void check(struct timer *timer)
     struct renaming *renaming = container_of(timer, struct renaming, timer);
     const struct platform *platform = renaming->base.service->broker->platform;
     struct lag_search search = { -1, NULL };
-    processors_look(
-        renaming->base.service->broker->processors, renaming->base.processor, find_lag, &search);
+    processors_look(renaming->base.service->broker->processors, renaming->base.entry.processor,
+        find_lag, &search);
     if (search.error || search.lag == 0)
         stop_waiting(renaming, search.error);
     else
@@ -131,42 +131,36 @@ static bool take_old(struct renaming *renaming, struct sql_call *call)
 {
     struct sql_service *service = renaming->base.service;
     struct operation *old = operation_create(service, NULL);
-    char reader[256];
-    old->name = mem_strdup(renaming->name);
+    old->entry.name = mem_strdup(renaming->name);
     if (!operation_take_entry(old)) {
         operation_finish(old);
         return true;
     }
     old->owner = renaming;
-    old->topic = declaration_topic(old->declaration);
-    if (!*old->query)
-        sql_call_fail(call, 409, "%s is not the result of a query; DROP it first", old->name);
-    else if (sql_find_reader(service, old->name, reader, sizeof(reader)))
-        sql_call_fail(call, 409, "the query %s reads %s; DROP it first", reader, old->name);
-    else
+    old->topic = declaration_topic(old->entry.declaration);
+    if (!*old->entry.query)
+        sql_call_fail(call, 409, "%s is not the result of a query; DROP it first", old->entry.name);
+    else if (sql_check_unread(service, call, old->entry.name))
         renaming->old = old;
     if (!renaming->old)
         operation_finish(old);
     return renaming->old;
 }
 
-void sql_rename_statement(
-    struct sql_service *service, struct sql_call *call, const struct sql_statement *statement)
+void sql_rename_statement(struct sql_service *service, struct sql_call *call)
 {
+    const struct sql_statement *statement = call->execution->statement;
     struct renaming *renaming = mem_zalloc(1, sizeof(*renaming));
     struct operation *base = &renaming->base;
-    char reader[256];
     base->service = service;
-    base->name = mem_strndup((const char *)statement->name.data, statement->name.len);
+    base->entry.name = mem_strndup((const char *)statement->name.data, statement->name.len);
     renaming->name = mem_strndup((const char *)statement->new_name.data, statement->new_name.len);
     bool ready = false;
-    if (!operation_take_entry(base) || !*base->declaration)
-        sql_call_fail(call, 404, "there is no stream or table %s", base->name);
-    else if (c_strcasecmp(base->name, renaming->name) == 0)
-        sql_call_fail(call, 400, "%s has this name already", base->name);
-    else if (sql_find_reader(service, base->name, reader, sizeof(reader)))
-        sql_call_fail(call, 409, "the query %s reads %s; DROP it first", reader, base->name);
-    else
+    if (!operation_take_entry(base) || !*base->entry.declaration)
+        sql_call_fail(call, 404, "there is no stream or table %s", base->entry.name);
+    else if (c_strcasecmp(base->entry.name, renaming->name) == 0)
+        sql_call_fail(call, 400, "%s has this name already", base->entry.name);
+    else if (sql_check_unread(service, call, base->entry.name))
         ready = take_old(renaming, call);
     if (!ready) {
         mem_free(renaming->name);

@@ -1,9 +1,10 @@
 /*
  * service.h - executes SQL statements for the control API.
  *
- * A SELECT gets a cursor (cursor.c), which computes its rows page by page on a thread of its own.
- * All other statements (statements.c) end at once. A continuous query is a processor; the catalog
- * has its text, and the declaration of what it writes.
+ * processors/sql/session/execution.h executes a statement as far as it can; statements.c does the
+ * rest. A SELECT gets a cursor (cursor.c), which computes its rows page by page on a thread of its
+ * own. A continuous query is a processor; the catalog has its text, and the declaration of what it
+ * writes.
  */
 #ifndef BROKER_SQL_SERVICE_H
 #define BROKER_SQL_SERVICE_H
@@ -13,7 +14,7 @@
 #include "broker/sql/catalog.h"
 #include "broker/sql/log_source.h"
 #include "processors/engine/workers.h"
-#include "processors/sql/live/script.h"
+#include "processors/sql/session/execution.h"
 
 enum {
     SQL_CURSORS_MAX = 32,
@@ -29,14 +30,15 @@ struct follow;
 struct sql_service {
     struct broker *broker;
     struct workers *workers;
+    struct sql_catalog catalog;
     struct log_source source;
     struct list cursors;
     struct list renaming; /* statements that wait until a query has caught up: rename.c */
     size_t cursor_count;
     uint64_t last_id;
-    size_t turn; /* chooses the partitions of records without a key */
+    size_t turn; /* distributes inserted records without a key over the partitions */
     bool stopping;
-    atomic_bool ended; /* the same, for other threads */
+    atomic_bool ended; /* `stopping`, for other threads */
     bool manual;       /* clock=manual: time stands still, so a page does not wait for rows */
 };
 
@@ -56,75 +58,68 @@ struct sql_call {
     void (*done)(struct sql_call *call, int status, struct out *body);
     bool gone; /* the client has disconnected: see sql_service_gone */
     /* ---- private ---- */
-    size_t end; /* where the next statement begins */
+    size_t end;                      /* where the next statement begins */
+    struct sql_execution *execution; /* freed with the response; NULL if a cursor has taken it */
 };
 
 /* `wake` causes a turn of the event loop; it is called on other threads. */
 void sql_service_open(struct sql_service *service, struct broker *broker, struct workers *workers,
     void (*wake)(void *context), void *context);
-/* In each turn of the event loop. */
+/* Call it in each turn of the event loop. */
 void sql_service_turn(struct sql_service *service);
 /* End all queries. Jobs may still run afterwards, for a short time. */
 void sql_service_stop(struct sql_service *service);
-/* After the scope of the server has failed: let the threads of queries end. */
+/* Let the threads of queries end, after an allocation of the server has failed. */
 void sql_service_abandon(struct sql_service *service);
-/* After all jobs have ended. Accepts a zeroed struct. */
+/* Free the service, after all jobs have ended. Accepts a zeroed struct. */
 void sql_service_done(struct sql_service *service);
 
 void sql_service_execute(struct sql_service *service, struct sql_call *call);
 /* Get the next page of a cursor. */
 void sql_service_next(struct sql_service *service, uint64_t id, struct sql_call *call);
-/* The client of a call has disconnected, so its query ends. `done` will still be called. */
+/* End the query of a call whose client has disconnected. `done` will still be called. */
 void sql_service_gone(struct sql_service *service, struct sql_call *call);
 /* Close a cursor. Returns false if there is none. */
 bool sql_service_cancel(struct sql_service *service, uint64_t id);
 
 /* ---- for the files of this folder ------------------------------------------------------------ */
 
-/* Respond with {"error": text}, and the place in the text of the call. */
+/* Respond with a JSON body. Afterwards the call and its execution are not valid. */
+void sql_call_respond(struct sql_call *call, int status, struct out *body);
+/* Respond with {"error": text}, and its place in the text of the call. */
 void sql_call_refuse(struct sql_call *call, int status, const struct sql_error *error);
 void sql_call_fail(struct sql_call *call, int status, const char *format, ...) PRINTF_LIKE(3, 4);
 /* Respond with {"message": text}. */
 void sql_call_say(struct sql_call *call, const char *format, ...) PRINTF_LIKE(2, 3);
-/* Append the declarations of all relations that a query names. Returns false after an error. */
-bool sql_service_declare(struct sql_service *service, const struct sql_query *query,
-    struct out *script, struct sql_error *error);
-/* The same for a continuous query. INSERT INTO also names what it writes. */
-bool sql_service_declare_all(struct sql_service *service, const struct sql_statement *statement,
-    struct out *script, struct sql_error *error);
-/* Open a cursor for a SELECT. `declarations`: see sql_service_declare; taken over. */
-void sql_cursor_open(struct sql_service *service, struct sql_call *call, struct bytes select,
-    struct out *declarations);
-/* Open a cursor for the results of a temporary query, whose topic is declared as a stream. Takes
- * over both. */
-void sql_cursor_follow(struct sql_service *service, struct sql_call *call, struct follow *follow,
-    struct out *declarations);
+
+/* cursor.c */
+/* Open a cursor for the SELECT of the call; or, with `follow`, for the results of a temporary
+ * query. Takes over `follow`. */
+void sql_cursor_open(struct sql_service *service, struct sql_call *call, struct follow *follow);
 /* Continue the cursors that wait for new rows. */
 void sql_cursors_turn(struct sql_service *service);
 void sql_cursors_stop(struct sql_service *service);
+
 /* statements.c */
-void sql_execute_statement(
-    struct sql_service *service, struct sql_call *call, const struct sql_statement *statement);
-/* Start the queries again whose processors are missing, after a crash. */
+/* Do what the state of the call's execution requires. */
+void sql_call_continue(struct sql_service *service, struct sql_call *call);
+/* Start the queries whose processors are missing or outdated after a crash. */
 void sql_queries_start(struct sql_service *service);
+/* Check that the name of a CREATE is free, or may be replaced. Responds and returns false if not.
+ */
+bool sql_check_name(struct sql_service *service, struct sql_call *call);
+/* Check that no query reads a stream or table. Responds and returns false if one does. */
+bool sql_check_unread(struct sql_service *service, struct sql_call *call, const char *name);
+
+/* fetch.c: run sql_execution_fetch on a thread of its own, and then sql_call_continue. */
+void sql_call_fetch(struct sql_service *service, struct sql_call *call);
 /* create_query.c */
-void sql_create_query(
-    struct sql_service *service, struct sql_call *call, const struct sql_statement *statement);
-/* rename.c */
-void sql_rename_statement(
-    struct sql_service *service, struct sql_call *call, const struct sql_statement *statement);
-/* End the statement of a call that waits; NULL: all of them. */
-void sql_renames_stop(struct sql_service *service, const struct sql_call *call);
-/* Find a query that reads the stream or table, and copy its name. Returns false if there is none.
- * */
-bool sql_find_reader(struct sql_service *service, const char *name, char *ret, size_t size);
+void sql_create_query(struct sql_service *service, struct sql_call *call);
 /* insert.c */
-void sql_insert_statement(
-    struct sql_service *service, struct sql_call *call, const struct sql_statement *statement);
-/* describe.c */
-void sql_describe_statement(
-    struct sql_service *service, struct sql_call *call, const struct sql_statement *statement);
-void sql_explain_statement(
-    struct sql_service *service, struct sql_call *call, const struct sql_statement *statement);
+void sql_insert_statement(struct sql_service *service, struct sql_call *call);
+/* rename.c */
+void sql_rename_statement(struct sql_service *service, struct sql_call *call);
+/* Cancel the rename for which a call waits; NULL: all renames. */
+void sql_renames_stop(struct sql_service *service, const struct sql_call *call);
 
 #endif

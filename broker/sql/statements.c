@@ -1,11 +1,11 @@
-/* statements.c - executes all statements but SELECT and SHOW. See service.h. */
+/* statements.c - responds to statements, and changes the catalog for them. See service.h. */
+#include <errno.h>
 #include <stdio.h>
 
-#include "broker/sql/declaration.h"
+#include "broker/sql/follow.h"
 #include "broker/sql/operation.h"
 #include "processors/engine/listing.h"
-#include "processors/sql/adhoc/infer.h"
-#include "processors/sql/adhoc/registered.h"
+#include "processors/sql/catalog/declaration.h"
 #include "processors/sql/language/names.h"
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/words.h"
@@ -19,49 +19,39 @@ static char *copy_text(struct bytes text)
     return mem_strndup((const char *)text.data, text.len);
 }
 
-struct bytes sql_call_statement(const struct sql_call *call, const struct sql_statement *statement)
+struct operation *operation_begin(struct sql_service *service, struct sql_call *call)
 {
-    return bytes_of(
-        call->text.data + statement->place.at, statement->place.end - statement->place.at);
-}
-
-struct operation *operation_begin(
-    struct sql_service *service, struct sql_call *call, const struct sql_statement *statement)
-{
+    const struct sql_statement *statement = call->execution->statement;
     struct operation *operation = operation_create(service, call);
-    struct bytes topic = sql_property(statement, "topic");
-    operation->name = copy_text(statement->name);
+    struct bytes topic =
+        statement->topic.data ? statement->topic : sql_property(statement, "topic");
+    operation->entry.name = copy_text(statement->name);
     operation->topic = copy_text(topic.data ? topic : statement->name);
     operation->replace = statement->replace;
-    operation->at = statement->place.at;
     return operation;
 }
 
 bool operation_take_entry(struct operation *operation)
 {
-    struct catalog_entry entry;
-    if (!catalog_find(operation->service->broker->storage, bytes_text(operation->name), &entry))
+    struct sql_entry entry;
+    if (!catalog_find(
+            operation->service->broker->storage, bytes_text(operation->entry.name), &entry))
         return false;
-    mem_free(operation->name);
-    operation->name = mem_strdup(entry.name);
-    operation->declaration = mem_strdup(entry.declaration);
-    operation->query = mem_strdup(entry.query);
-    operation->processor = mem_strdup(entry.processor);
-    operation->paused = entry.paused;
-    catalog_entry_done(&entry);
+    sql_entry_done(&operation->entry);
+    operation->entry = entry;
     return true;
 }
 
-bool sql_check_name(
-    struct sql_service *service, struct sql_call *call, const struct sql_statement *statement)
+bool sql_check_name(struct sql_service *service, struct sql_call *call)
 {
-    struct catalog_entry entry;
+    const struct sql_statement *statement = call->execution->statement;
+    struct sql_entry entry;
     int len = (int)statement->name.len;
     const char *name = (const char *)statement->name.data;
     if (!catalog_find(service->broker->storage, statement->name, &entry))
         return true;
     bool has_query = *entry.query;
-    catalog_entry_done(&entry);
+    sql_entry_done(&entry);
     if (statement->if_exists)
         sql_call_say(call, "%.*s exists already.", len, name);
     else if (!statement->replace)
@@ -80,123 +70,35 @@ static void store_entry(struct operation *operation)
     operation_store_entry(operation, operation_finish);
 }
 
-/* Declare a stream or a table. `text`: of the statement alone, where it begins at `at`. */
-static void declare(struct sql_service *service, struct sql_call *call,
-    const struct sql_statement *statement, struct bytes text, uint32_t at)
+static void declare(struct sql_service *service, struct sql_call *call)
 {
-    struct sql_error error = { 0 };
-    struct sql_script script;
-    int r = sql_script_read(&script, text, &error);
-    sql_script_done(&script);
-    if (r) {
-        error.at += at;
-        error.end += at;
-        sql_call_refuse(call, 400, &error);
+    if (!sql_check_name(service, call))
         return;
-    }
-    if (!sql_check_name(service, call, statement))
-        return;
-    struct operation *operation = operation_begin(service, call, statement);
-    operation->declaration = copy_text(text);
+    const struct sql_execution *execution = call->execution;
+    struct operation *operation = operation_begin(service, call);
+    operation->entry.declaration =
+        copy_text(bytes_of(execution->declaration.data, execution->declaration.len));
+    operation->says_declaration = execution->inferred;
     (void)snprintf(operation->message, sizeof(operation->message), "%s %s is declared.",
-        statement->table ? "Table" : "Stream", operation->name);
-    operation_create_topic(operation, statement, bytes_of(NULL, 0), store_entry);
-}
-
-static void declare_completed(struct operation *operation, const struct sql_statement *statement)
-{
-    declare(operation->service, operation->call, statement, bytes_text(operation->declaration),
-        operation->at);
-}
-
-/* Declare the stream or table, now that the statement has the columns of the registry. */
-static void completed(struct operation *operation)
-{
-    operation_resume(operation, bytes_text(operation->declaration), declare_completed);
-}
-
-/* Let the registry complete a statement: see sql_is_incomplete. */
-static void complete(
-    struct sql_service *service, struct sql_call *call, const struct sql_statement *statement)
-{
-    struct sql_error error = { 0 };
-    sql_check_properties(statement, &error);
-    if (*error.text) {
-        sql_call_refuse(call, 400, &error);
-        return;
-    }
-    if (!sql_check_name(service, call, statement))
-        return;
-    struct operation *operation = operation_begin(service, call, statement);
-    operation->declaration = copy_text(sql_call_statement(call, statement));
-    operation_complete(operation, completed);
-}
-
-static void create(
-    struct sql_service *service, struct sql_call *call, const struct sql_statement *statement)
-{
-    if (sql_is_incomplete(statement))
-        complete(service, call, statement);
-    else
-        declare(service, call, statement, sql_call_statement(call, statement), statement->place.at);
-}
-
-static void columns_found(struct operation *operation)
-{
-    struct sql_error error = { 0 };
-    struct sql_script script;
-    int r = sql_script_read(&script, bytes_text(operation->declaration), &error);
-    sql_script_done(&script);
-    operation->says_declaration = true;
-    if (r) /* a property does not fit the columns */
-        operation_fail(operation, 400, "%s", error.text);
-    else
-        operation_store_entry(operation, operation_finish);
-}
-
-/* CREATE STREAM name FROM TOPIC topic */
-static void create_from(
-    struct sql_service *service, struct sql_call *call, const struct sql_statement *statement)
-{
-    if (!storage_topic(service->broker->storage, statement->topic)) {
-        sql_call_fail(call, 404, "there is no topic %.*s", (int)statement->topic.len,
-            (const char *)statement->topic.data);
-        return;
-    }
-    if (sql_is_incomplete(statement)) {
-        complete(service, call, statement);
-        return;
-    }
-    struct sql_error error = { 0 };
-    struct out properties = { 0 };
-    if (!sql_infer_properties(statement, &properties, &error)) {
-        sql_call_refuse(call, 400, &error);
-    } else if (sql_check_name(service, call, statement)) {
-        struct operation *operation = operation_begin(service, call, statement);
-        mem_free(operation->topic);
-        operation->topic = copy_text(statement->topic);
-        operation->properties = copy_text(bytes_of(properties.data, properties.len));
-        operation_infer(operation, columns_found);
-    }
-    out_done(&properties);
+        execution->statement->table ? "Table" : "Stream", operation->entry.name);
+    operation_create_topic(operation, execution->statement, bytes_of(NULL, 0), store_entry);
 }
 
 /* ---- DROP, PAUSE, RESUME --------------------------------------------------------------------- */
 
 struct reader_search {
     const char *name;
-    char found[256];
+    bool found;
+    char *reader;
 };
 
 static void compare_name(void *context, const struct sql_from *from)
 {
     struct reader_search *search = context;
-    if (word_equal(from->name, search->name))
-        search->found[0] = '!';
+    search->found |= word_equal(from->name, search->name);
 }
 
-/* Note a query that reads the stream or table. */
-static bool find_reader(void *context, const struct catalog_entry *entry)
+static bool find_reader(void *context, const struct sql_entry *entry)
 {
     struct reader_search *search = context;
     struct arena arena;
@@ -206,18 +108,20 @@ static bool find_reader(void *context, const struct catalog_entry *entry)
         *entry->query ? sql_parse(&arena, bytes_text(entry->query), &error) : NULL;
     if (statement && statement->query && c_strcasecmp(entry->name, search->name) != 0)
         sql_each_name(statement->query, compare_name, search);
-    if (search->found[0] == '!')
-        (void)snprintf(search->found, sizeof(search->found), "%s", entry->name);
+    if (search->found)
+        search->reader = mem_strdup(entry->name);
     arena_done(&arena);
-    return !*search->found;
+    return !search->found;
 }
 
-bool sql_find_reader(struct sql_service *service, const char *name, char *ret, size_t size)
+bool sql_check_unread(struct sql_service *service, struct sql_call *call, const char *name)
 {
-    struct reader_search search = { name, "" };
+    struct reader_search search = { name, false, NULL };
     catalog_each(service->broker->storage, find_reader, &search);
-    (void)snprintf(ret, size, "%s", search.found);
-    return *search.found;
+    if (search.found)
+        sql_call_fail(call, 409, "the query %s reads %s; DROP it first", search.reader, name);
+    mem_free(search.reader);
+    return !search.found;
 }
 
 static void entry_deleted(struct operation *operation)
@@ -233,50 +137,48 @@ static void query_stopped(struct operation *operation)
     operation_delete_entry(operation, entry_deleted);
 }
 
-static void drop(
-    struct sql_service *service, struct sql_call *call, const struct sql_statement *statement)
+static void drop(struct sql_service *service, struct sql_call *call)
 {
-    struct operation *operation = operation_begin(service, call, statement);
-    char reader[256];
+    const struct sql_statement *statement = call->execution->statement;
+    struct operation *operation = operation_begin(service, call);
     if (!operation_take_entry(operation)) {
-        (void)snprintf(
-            operation->message, sizeof(operation->message), "%s does not exist.", operation->name);
+        (void)snprintf(operation->message, sizeof(operation->message), "%s does not exist.",
+            operation->entry.name);
         if (statement->if_exists)
             operation_finish(operation);
         else
             operation_fail(
-                operation, 404, "there is no stream, table or query %s", operation->name);
+                operation, 404, "there is no stream, table or query %s", operation->entry.name);
         return;
     }
-    if (sql_find_reader(service, operation->name, reader, sizeof(reader))) {
-        operation_fail(
-            operation, 409, "the query %s reads %s; DROP it first", reader, operation->name);
+    if (!sql_check_unread(service, call, operation->entry.name)) {
+        operation_free(operation);
         return;
     }
     mem_free(operation->topic);
-    operation->topic = declaration_topic(operation->declaration);
+    operation->topic = declaration_topic(operation->entry.declaration);
     operation->delete_topic = statement->delete_topic;
     (void)snprintf(
-        operation->message, sizeof(operation->message), "%s is dropped.", operation->name);
-    if (*operation->query)
+        operation->message, sizeof(operation->message), "%s is dropped.", operation->entry.name);
+    if (*operation->entry.query)
         operation_stop_query(operation, true, query_stopped);
     else
         query_stopped(operation);
 }
 
-static void pause_or_resume(
-    struct sql_service *service, struct sql_call *call, const struct sql_statement *statement)
+static void pause_or_resume(struct sql_service *service, struct sql_call *call)
 {
-    struct operation *operation = operation_begin(service, call, statement);
+    const struct sql_statement *statement = call->execution->statement;
+    struct operation *operation = operation_begin(service, call);
     bool pauses = statement->kind == STATEMENT_PAUSE;
-    if (!operation_take_entry(operation) || !*operation->query) {
-        operation_fail(operation, 404, "there is no query %s", operation->name);
+    if (!operation_take_entry(operation) || !*operation->entry.query) {
+        operation_fail(operation, 404, "there is no query %s", operation->entry.name);
         return;
     }
     (void)snprintf(operation->message, sizeof(operation->message), "Query %s is %s.",
-        operation->name, pauses ? "paused" : "running");
-    bool changes = operation->paused != pauses;
-    operation->paused = pauses;
+        operation->entry.name, pauses ? "paused" : "running");
+    bool changes = operation->entry.paused != pauses;
+    operation->entry.paused = pauses;
     if (!changes)
         operation_finish(operation);
     else if (pauses)
@@ -288,7 +190,7 @@ static void pause_or_resume(
 /* ---- after a start --------------------------------------------------------------------------- */
 
 struct loaded_search {
-    const struct catalog_entry *entry;
+    const struct sql_entry *entry;
     bool found, outdated;
 };
 
@@ -306,7 +208,7 @@ static bool compare_processor(void *context, const struct processors_info *info)
     return false;
 }
 
-static bool start_missing(void *context, const struct catalog_entry *entry)
+static bool start_missing(void *context, const struct sql_entry *entry)
 {
     struct sql_service *service = context;
     struct loaded_search search = { entry, false, false };
@@ -316,9 +218,9 @@ static bool start_missing(void *context, const struct catalog_entry *entry)
     if (search.found && !search.outdated)
         return true;
     struct operation *operation = operation_create(service, NULL);
-    operation->name = mem_strdup(entry->name);
-    operation->query = mem_strdup(entry->query);
-    operation->processor = mem_strdup(entry->processor);
+    operation->entry.name = mem_strdup(entry->name);
+    operation->entry.query = mem_strdup(entry->query);
+    operation->entry.processor = mem_strdup(entry->processor);
     operation->replace = search.found; /* the broker crashed before it replaced the query */
     operation_start_query(operation, operation_finish);
     return true;
@@ -329,27 +231,83 @@ void sql_queries_start(struct sql_service *service)
     catalog_each(service->broker->storage, start_missing, service);
 }
 
-/* ---- choosing -------------------------------------------------------------------------------- */
+/* ---- all statements -------------------------------------------------------------------------- */
 
-void sql_execute_statement(
-    struct sql_service *service, struct sql_call *call, const struct sql_statement *statement)
+static void respond_with_error(struct sql_call *call)
 {
-    switch (statement->kind) {
-    case STATEMENT_EMPTY: sql_call_say(call, "%s", ""); break;
-    case STATEMENT_CREATE: create(service, call, statement); break;
-    case STATEMENT_CREATE_AS:
-    case STATEMENT_INSERT: sql_create_query(service, call, statement); break;
-    case STATEMENT_RENAME: sql_rename_statement(service, call, statement); break;
-    case STATEMENT_DROP: drop(service, call, statement); break;
-    case STATEMENT_PAUSE:
-    case STATEMENT_RESUME: pause_or_resume(service, call, statement); break;
-    case STATEMENT_CREATE_FROM: create_from(service, call, statement); break;
-    case STATEMENT_INSERT_VALUES: sql_insert_statement(service, call, statement); break;
-    case STATEMENT_DESCRIBE: sql_describe_statement(service, call, statement); break;
-    case STATEMENT_EXPLAIN: sql_explain_statement(service, call, statement); break;
-    case STATEMENT_SELECT:
-    case STATEMENT_CREATE_TOPIC:
-    case STATEMENT_SHOW:
-    default: sql_call_fail(call, 400, "only a script can have this statement");
+    int status = call->execution->status;
+    const struct sql_error *error = &call->execution->error;
+    if (status == -EINVAL)
+        sql_call_refuse(call, 400, error);
+    else
+        sql_call_fail(call,
+            status == -ENODATA  ? 400
+            : status == -EEXIST ? 409
+                                : 503,
+            "%s", error->text);
+}
+
+static void respond_with_answer(struct sql_call *call)
+{
+    const struct sql_execution *execution = call->execution;
+    struct out body = { 0 };
+    out_text(&body, "{");
+    if (execution->columns)
+        out_printf(&body, "\"columns\":%s,\"rows\":%.*s,", execution->columns,
+            (int)execution->rows.len, (const char *)execution->rows.data);
+    out_text(&body, "\"message\":");
+    json_write_string(
+        &body, bytes_or_empty(bytes_of(execution->message.data, execution->message.len)));
+    out_printf(&body, "%s,\"end\":%zu}", execution->columns ? ",\"next\":null" : "", call->end);
+    sql_call_respond(call, 200, &body);
+}
+
+/* Execute a statement that only a broker can. */
+static void execute(struct sql_service *service, struct sql_call *call)
+{
+    enum sql_statement_kind kind = call->execution->statement->kind;
+    if (kind == STATEMENT_SELECT)
+        sql_follow_open(service, call);
+    else if (kind == STATEMENT_CREATE_AS || kind == STATEMENT_INSERT)
+        sql_create_query(service, call);
+    else if (kind == STATEMENT_INSERT_VALUES)
+        sql_insert_statement(service, call);
+    else if (kind == STATEMENT_RENAME)
+        sql_rename_statement(service, call);
+    else if (kind == STATEMENT_DROP)
+        drop(service, call);
+    else if (kind == STATEMENT_PAUSE || kind == STATEMENT_RESUME)
+        pause_or_resume(service, call);
+    else
+        sql_call_fail(call, 400, "only a script can have this statement");
+}
+
+void sql_call_continue(struct sql_service *service, struct sql_call *call)
+{
+    switch (call->execution->state) {
+    case EXECUTION_FAILED: respond_with_error(call); break;
+    case EXECUTION_ANSWERED: respond_with_answer(call); break;
+    case EXECUTION_SELECT: sql_cursor_open(service, call, NULL); break;
+    case EXECUTION_DECLARED: declare(service, call); break;
+    case EXECUTION_FETCH: sql_call_fetch(service, call); break;
+    case EXECUTION_CALLER:
+    default: execute(service, call);
     }
+}
+
+void sql_service_execute(struct sql_service *service, struct sql_call *call)
+{
+    bool complete;
+    call->end = sql_statement_end(call->text, &complete);
+    struct sql_execution *execution = sql_execution_open(bytes_of(call->text.data, call->end));
+    call->execution = execution;
+    sql_execution_resolve(execution, &service->catalog);
+    struct bytes topic = execution->topic;
+    bool fetches_for_create =
+        execution->state == EXECUTION_FETCH && execution->statement->kind != STATEMENT_DESCRIBE;
+    if (topic.data && !storage_topic(service->broker->storage, topic))
+        sql_call_fail(
+            call, 404, "there is no topic %.*s", (int)topic.len, (const char *)topic.data);
+    else if (!fetches_for_create || sql_check_name(service, call))
+        sql_call_continue(service, call);
 }

@@ -273,18 +273,23 @@ static const struct sql_relation *declare(
     return relation;
 }
 
-const struct sql_relation *sql_file_declare(void *source, struct arena *arena,
+const struct sql_relation *sql_file_declare(const void *context, struct arena *arena,
     struct bytes function, struct bytes path, struct sql_error *error)
 {
     struct survey survey = { .arena = arena, .error = error };
-    char *name = sql_new(arena, path.len + 1);
-    memcpy(name, path.data, path.len);
+    const struct sql_source *source = context;
+    bool relative = source->directory && path.len && *path.data != '/';
+    size_t before = relative ? strlen(source->directory) + 1 : 0, len = before + path.len;
+    char *name = sql_new(arena, len + 1);
+    if (relative)
+        (void)snprintf(name, before + 1, "%s/", source->directory);
+    memcpy(name + before, path.data, path.len);
     survey.path = name;
-    if (!((const struct sql_source *)source)->reads_files) {
+    if (!source->reads_files) {
         sql_fail(error, 0, 0, "this query may not read files");
         return NULL;
     }
-    int r = strlen(name) == path.len ? text_rows_open(&survey.rows, name) : -ENOENT;
+    int r = strlen(name) == len ? text_rows_open(&survey.rows, name) : -ENOENT;
     if (r) {
         sql_fail(error, 0, 0, "can't read %s: %s", name,
             r == -EINVAL ? "it is no regular file" : c_strerror(-r));
@@ -295,7 +300,7 @@ const struct sql_relation *sql_file_declare(void *source, struct arena *arena,
     else
         survey_json(&survey);
     const struct sql_relation *relation =
-        *error->text ? NULL : declare(&survey, function, bytes_of(name, path.len));
+        *error->text ? NULL : declare(&survey, function, bytes_of(name, len));
     text_rows_done(&survey.rows);
     sql_scratch_done(&survey.scratch);
     return relation;

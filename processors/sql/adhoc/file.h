@@ -15,9 +15,9 @@
 #include "processors/sql/adhoc/text_rows.h"
 #include "processors/sql/language/bind.h"
 
-/* Make the relation of a file, for sql_names.file; `source` is a const struct sql_source. Returns
+/* Make the relation of a file, for sql_names.file; `context` is a struct sql_source. Returns
  * NULL, with an error that names the file, the line and the cause. */
-const struct sql_relation *sql_file_declare(void *source, struct arena *arena,
+const struct sql_relation *sql_file_declare(const void *context, struct arena *arena,
     struct bytes function, struct bytes path, struct sql_error *error);
 /* Open the file of a relation at its first row. Returns 0 or -errno. */
 int sql_file_open(const struct sql_relation *relation, struct text_rows *rows) MUST_CHECK;

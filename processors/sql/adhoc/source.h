@@ -46,6 +46,7 @@ struct sql_source {
     void *(*begin_read)(
         void *context, struct bytes topic, int32_t partition, int64_t offset, int64_t end);
     int (*end_read)(void *context, void *read, struct sql_chunk *ret);
+    const char *directory; /* of relative paths; NULL: the working directory */
 };
 
 #endif

@@ -19,9 +19,9 @@ struct sql_names {
     void *context;
     /* Make the relation of a file, or return NULL after an error: see sql_file_declare. NULL: files
      * can't be read. */
-    const struct sql_relation *(*file)(void *file_context, struct arena *arena,
+    const struct sql_relation *(*file)(const void *file_context, struct arena *arena,
         struct bytes function, struct bytes path, struct sql_error *error);
-    void *file_context;
+    const void *file_context;
 };
 
 /* The expressions whose functions have allocated memory. */

@@ -262,6 +262,8 @@ struct sql_statement *sql_parse(struct arena *arena, struct bytes text, struct s
     parser.last = parser.tokens + count - 1;
     struct sql_statement *statement = parse_one(&parser);
     statement->place.end = parser.token > parser.tokens ? parser.token[-1].end : 0;
+    if (statement->explained)
+        statement->explained->place.end = statement->place.end;
     if (parser.token->kind != TOKEN_END && !parse_sees_sign(&parser, 0, ";"))
         parse_expected(&parser, "the end of the statement or a semicolon");
     return *error->text ? NULL : statement;

@@ -1,6 +1,7 @@
 /* explain.c - see explain.h. */
 #include "processors/sql/session/explain.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -8,6 +9,8 @@
 #include "processors/sql/adhoc/rows.h"
 #include "processors/sql/language/parse.h"
 #include "processors/sql/live/parts.h"
+#include "processors/sql/session/replace.h"
+#include "protocol/base/mem.h"
 #include "protocol/formats/json/json.h"
 
 const char sql_explain_columns[] = "[{\"name\":\"step\",\"type\":\"VARCHAR\"}]";
@@ -139,7 +142,8 @@ static void explain_window(struct out *rows, const struct live_plan *plan)
             kinds[window->kind], window->size_ms, plan->grace_ms);
 }
 
-bool sql_explain_query(struct out *rows, struct bytes text, struct sql_error *error)
+/* Append the steps of the last query of a script. */
+static int explain_script(struct bytes text, struct out *rows, struct sql_error *error)
 {
     struct sql_script script;
     struct live_query *query = NULL;
@@ -169,5 +173,38 @@ bool sql_explain_query(struct out *rows, struct bytes text, struct sql_error *er
         out_done(&keys);
     }
     sql_script_done(&script);
-    return query;
+    return query ? 0 : -EINVAL;
+}
+
+/* Append what it costs to replace the query that runs under this name. */
+static void explain_change(struct out *rows, const struct sql_catalog *catalog,
+    const struct sql_statement *statement, struct bytes text)
+{
+    struct out refusal = { 0 };
+    struct sql_error ignored = { 0 };
+    char *query = sql_replace_text(catalog, statement, text);
+    int r = sql_replace_check(catalog, statement->name, query, &refusal, &ignored);
+    if (r == 0)
+        sql_explain_step(
+            rows, "CREATE OR REPLACE continues with the state of the query that runs now");
+    else if (r != -ENOENT)
+        sql_explain_step(
+            rows, "%.*s", (int)refusal.len, refusal.len ? (const char *)refusal.data : "");
+    mem_free(query);
+    out_done(&refusal);
+}
+
+void sql_explain_query(struct out *rows, const struct sql_catalog *catalog,
+    const struct sql_statement *statement, struct bytes text, struct sql_error *error)
+{
+    struct out whole = { 0 };
+    if (statement->kind == STATEMENT_SELECT)
+        out_printf(&whole, "CREATE %s result AS ",
+            statement->query->grouped || statement->query->group_count ? "TABLE" : "STREAM");
+    out_bytes(&whole, text.data, text.len);
+    if (sql_catalog_check(
+            catalog, statement, bytes_of(whole.data, whole.len), explain_script, rows, error) &&
+        statement->kind == STATEMENT_CREATE_AS)
+        explain_change(rows, catalog, statement, text);
+    out_done(&whole);
 }

@@ -20,7 +20,5 @@ bool sql_infer_properties(
  * topic), -ENODATA (it has no records) or another error of the source. */
 int sql_infer(const struct sql_source *source, struct bytes topic, struct bytes name,
     struct bytes properties, struct out *ret) MUST_CHECK;
-/* Set the error of a statement whose FROM TOPIC, or DESCRIBE, has this result. */
-void sql_infer_error(struct sql_error *error, const struct sql_statement *statement, int result);
 
 #endif

@@ -1,5 +1,5 @@
 /* infer.c - see infer.h. */
-#include "processors/sql/adhoc/infer.h"
+#include "processors/sql/session/infer.h"
 
 #include <errno.h>
 
@@ -10,7 +10,6 @@
 #include "processors/sql/language/words.h"
 #include "protocol/base/mem.h"
 #include "protocol/formats/json/json.h"
-#include "protocol/text/c_locale.h"
 
 /* Return a relation whose only declared column is the value of the records. */
 static const struct sql_relation *declare_values(struct arena *arena, struct bytes topic)
@@ -135,20 +134,4 @@ int sql_infer(const struct sql_source *source, struct bytes topic, struct bytes 
     }
     arena_done(&sampling.arena);
     return r;
-}
-
-void sql_infer_error(struct sql_error *error, const struct sql_statement *statement, int result)
-{
-    struct bytes topic = statement->topic.data ? statement->topic : statement->name;
-    int len = (int)topic.len;
-    const char *name = (const char *)topic.data;
-    struct sql_place place = statement->place;
-    if (result == -ENOENT)
-        sql_fail(error, place.at, place.end, "there is no stream, table or topic %.*s", len, name);
-    else if (result == -ENODATA)
-        sql_fail(error, place.at, place.end,
-            "the topic %.*s has no records, so its columns are not known: declare them", len, name);
-    else
-        sql_fail(error, place.at, place.end, "the topic %.*s can't be read: %s", len, name,
-            c_strerror(-result));
 }

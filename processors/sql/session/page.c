@@ -1,5 +1,5 @@
 /* page.c - see page.h. */
-#include "processors/sql/adhoc/page.h"
+#include "processors/sql/session/page.h"
 
 #include "processors/sql/language/eval.h"
 #include "protocol/formats/json/json.h"

@@ -1,5 +1,5 @@
 /* Columns that a schema registry has, and schemas that are registered for written records. */
-#include "processors/sql/adhoc/registered.h"
+#include "processors/sql/session/registered.h"
 
 #include "processors/sql/language/parse.h"
 #include "protocol/base/mem.h"

@@ -1,5 +1,5 @@
 /* declaration.c - see declaration.h. */
-#include "broker/sql/declaration.h"
+#include "processors/sql/catalog/declaration.h"
 
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/relation.h"

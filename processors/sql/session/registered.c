@@ -1,13 +1,13 @@
 /* registered.c - see registered.h. */
-#include "processors/sql/adhoc/registered.h"
+#include "processors/sql/session/registered.h"
 
 #include <errno.h>
 #include <stdio.h>
 
-#include "processors/sql/adhoc/infer.h"
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/words.h"
 #include "processors/sql/rows/written.h"
+#include "processors/sql/session/infer.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
 

@@ -1,0 +1,48 @@
+/* replace.c - see replace.h. */
+#include "processors/sql/session/replace.h"
+
+#include <errno.h>
+
+#include "processors/sql/catalog/declaration.h"
+#include "processors/sql/language/relation.h"
+#include "processors/sql/live/module.h"
+#include "protocol/base/mem.h"
+
+char *sql_replace_text(
+    const struct sql_catalog *catalog, const struct sql_statement *statement, struct bytes text)
+{
+    struct sql_entry entry;
+    char *topic = NULL, *result = mem_strndup((const char *)text.data, text.len);
+    if (!sql_property(statement, "topic").data &&
+        catalog->find(catalog->context, statement->name, &entry)) {
+        topic = *entry.query ? declaration_topic(entry.declaration) : NULL;
+        sql_entry_done(&entry);
+    }
+    if (topic && !bytes_equal_text(statement->name, topic)) {
+        char *name = mem_strndup((const char *)statement->name.data, statement->name.len);
+        char *with_topic = declaration_rename(result, name, topic);
+        mem_free(name);
+        mem_free(result);
+        result = with_topic;
+    }
+    mem_free(topic);
+    return result;
+}
+
+int sql_replace_check(const struct sql_catalog *catalog, struct bytes name, const char *text,
+    struct out *refusal, struct sql_error *error)
+{
+    struct sql_entry entry;
+    struct out before = { 0 }, after = { 0 };
+    if (!catalog->find(catalog->context, name, &entry))
+        return -ENOENT;
+    int r = *entry.query ? -EINVAL : -ENOENT;
+    if (*entry.query && sql_catalog_script(catalog, entry.query, &before, error) &&
+        sql_catalog_script(catalog, text, &after, error))
+        r = sql_module_check_change(
+            bytes_of(before.data, before.len), bytes_of(after.data, after.len), refusal, error);
+    out_done(&before);
+    out_done(&after);
+    sql_entry_done(&entry);
+    return r;
+}

@@ -1,0 +1,20 @@
+/* replace.h - CREATE OR REPLACE of a running query. */
+#ifndef PROCESSORS_SQL_SESSION_REPLACE_H
+#define PROCESSORS_SQL_SESSION_REPLACE_H
+
+#include "processors/sql/catalog/catalog.h"
+
+/* Return the text of a new query. If it names no topic, add the topic of the query that it
+ * replaces: after ALTER TABLE ... RENAME, that differs from the name. Free it with mem_free. */
+char *sql_replace_text(
+    const struct sql_catalog *catalog, const struct sql_statement *statement, struct bytes text);
+/* Compare a new query with the one that runs under its name. Returns
+ *     0        the new query can continue with the state of the old one
+ *     -ENOENT  no query runs under the name
+ *     -EEXIST  it can't continue; `refusal` gets the reason, and the statements that build the new
+ *              result beside the old one
+ *     -EINVAL  see `error` */
+int sql_replace_check(const struct sql_catalog *catalog, struct bytes name, const char *text,
+    struct out *refusal, struct sql_error *error);
+
+#endif
