@@ -1,5 +1,6 @@
 # SQL: see README.md.
 sqlite_dep = dependency('sqlite3')
+subdir('functions')
 sql_lib = static_library('sql',
   'adhoc/file.c',
   'adhoc/group_table.c',
@@ -19,13 +20,7 @@ sql_lib = static_library('sql',
   'catalog/catalog.c',
   'catalog/declaration.c',
   'catalog/describe.c',
-  'functions/calendar.c',
-  'functions/functions_json.c',
-  'functions/functions_number.c',
-  'functions/functions_regexp.c',
-  'functions/functions_text.c',
-  'functions/functions_time.c',
-  'functions/operators.c',
+  sql_function_files,
   'language/bind_expr.c',
   'language/bind_from.c',
   'language/bind_group.c',

@@ -1,5 +1,5 @@
-/* functions_json.c - functions of arrays, maps, structs and JSON texts. See eval.h. */
-#include "processors/sql/language/eval.h"
+/* functions_json.c - functions of arrays, maps, structs and JSON texts. See functions.h. */
+#include "processors/sql/functions/functions.h"
 #include "protocol/formats/json/json.h"
 
 /* Find a member of an object, or an element of an array. Indexes begin with `first`; negative ones
@@ -44,6 +44,8 @@ static struct sql_value element(const struct sql_expr *expr, struct sql_frame *f
     return result;
 }
 
+enum { AS_JSON, AS_TEXT };
+
 /* json -> 'key' and json -> 0: a JSON text. json ->> 'key': the text. */
 static struct sql_value arrow(const struct sql_expr *expr, struct sql_frame *frame)
 {
@@ -53,7 +55,7 @@ static struct sql_value arrow(const struct sql_expr *expr, struct sql_frame *fra
     struct sql_value result = value_text(found.data, found.len);
     if (!found.data)
         return value_null();
-    if (expr->function->name[2] == '>' &&
+    if (expr->function->variant == AS_TEXT &&
         !sql_json_read(&frame->scratch, found, sql_type_of(SQL_VARCHAR), &result))
         return sql_row_fails(frame, "a text in JSON is not valid UTF-8");
     return result;
@@ -111,10 +113,10 @@ const struct sql_function sql_json_functions[] = {
     { ".", "sv>f", element },
     { "->", "sv>f", element },
     { "->", "pv>e", element },
-    { "->", "vv>v", arrow },
-    { "->", "vi>v", arrow },
-    { "->>", "vv>v", arrow },
-    { "->>", "vi>v", arrow },
+    { "->", "vv>v", arrow, .variant = AS_JSON },
+    { "->", "vi>v", arrow, .variant = AS_JSON },
+    { "->>", "vv>v", arrow, .variant = AS_TEXT },
+    { "->>", "vi>v", arrow, .variant = AS_TEXT },
     { "cardinality", "a>i", cardinality, "CARDINALITY(array): the number of its elements" },
     { "cardinality", "p>i", cardinality },
     { "array_length", "a>i", cardinality },

@@ -2,8 +2,12 @@
 #include <math.h>
 #include <xxhash.h>
 
-#include "processors/sql/language/eval.h"
+#include "processors/sql/functions/functions.h"
 #include "protocol/text/c_locale.h"
+
+/* Variants of the functions. */
+enum { TO_NEAREST, TO_FLOOR, TO_CEILING };
+enum { LEAST, GREATEST };
 
 static struct sql_value absolute_int(const struct sql_expr *expr, struct sql_frame *frame)
 {
@@ -62,9 +66,9 @@ static struct sql_value round_decimal(const struct sql_expr *expr, struct sql_fr
     for (int i = 0; i < expr->args[0]->type.scale; i++)
         one *= 10;
     int64_t whole = a.i / one * one, rest = a.i - whole;
-    switch (expr->function->name[0]) {
-    case 'f': whole -= rest < 0 ? one : 0; break;
-    case 'c': whole += rest > 0 ? one : 0; break;
+    switch (expr->function->variant) {
+    case TO_FLOOR: whole -= rest < 0 ? one : 0; break;
+    case TO_CEILING: whole += rest > 0 ? one : 0; break;
     default: whole += rest * 2 >= one && rest ? one : rest * 2 <= -one && rest ? -one : 0;
     }
     return value_int(whole);
@@ -101,7 +105,7 @@ static struct sql_value if_else(const struct sql_expr *expr, struct sql_frame *f
 /* GREATEST and LEAST: NULL if one of them is. */
 static struct sql_value extreme(const struct sql_expr *expr, struct sql_frame *frame)
 {
-    bool greatest = expr->function->name[0] == 'g';
+    bool greatest = expr->function->variant == GREATEST;
     SQL_ARG(best, 0);
     for (size_t i = 1; i < expr->arg_count; i++) {
         SQL_ARG(next, i);
@@ -127,17 +131,17 @@ const struct sql_function sql_number_functions[] = {
     { "abs", "m>1", absolute_int },
     { "abs", "d>d", absolute_double },
     { "round", "i>i", same_int },
-    { "round", "m>1", round_decimal },
+    { "round", "m>1", round_decimal, .variant = TO_NEAREST },
     { "round", "d>d", round_double, "ROUND(x [, digits]): the nearest number; .5 away from zero" },
     { "round", "di>d", round_to },
     { "floor", "i>i", same_int },
-    { "floor", "m>1", round_decimal },
+    { "floor", "m>1", round_decimal, .variant = TO_FLOOR },
     { "floor", "d>d", floor_double, "FLOOR(x): the next lower whole number" },
     { "ceil", "i>i", same_int },
-    { "ceil", "m>1", round_decimal },
+    { "ceil", "m>1", round_decimal, .variant = TO_CEILING },
     { "ceil", "d>d", ceil_double, "CEIL(x): the next higher whole number" },
     { "ceiling", "i>i", same_int },
-    { "ceiling", "m>1", round_decimal },
+    { "ceiling", "m>1", round_decimal, .variant = TO_CEILING },
     { "ceiling", "d>d", ceil_double },
     { "sqrt", "d>d", square_root, "SQRT(x): the square root" },
     { "exp", "d>d", exponential, "EXP(x): e to the power of x" },
@@ -149,8 +153,8 @@ const struct sql_function sql_number_functions[] = {
     { "ifnull", "**>*", coalesce },
     { "nullif", "**>1", null_if, "NULLIF(a, b): NULL if both are equal, otherwise a" },
     { "if", "b**>*", if_else, "IF(condition, a, b): a if the condition is true, otherwise b" },
-    { "greatest", "*+>*", extreme, "GREATEST(a, b, ...): the greatest one" },
-    { "least", "*+>*", extreme, "LEAST(a, b, ...): the least one" },
+    { "greatest", "*+>*", extreme, "GREATEST(a, b, ...): the greatest one", .variant = GREATEST },
+    { "least", "*+>*", extreme, "LEAST(a, b, ...): the least one", .variant = LEAST },
     { "hash", ".>i", hash, "HASH(x): a number from 0 on that depends on x only, for samples" },
     { 0 },
 };

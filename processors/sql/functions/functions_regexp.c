@@ -1,9 +1,9 @@
-/* functions_regexp.c - regular expressions, by PCRE2. See eval.h. */
+/* functions_regexp.c - regular expressions, by PCRE2. See functions.h. */
 #define PCRE2_CODE_UNIT_WIDTH 8
 #include <locale.h>
 #include <pcre2.h>
 
-#include "processors/sql/language/eval.h"
+#include "processors/sql/functions/functions.h"
 #include "protocol/base/mem.h"
 
 enum { GROUPS_MAX = 32, MATCH_STEPS_MAX = 1000000 };

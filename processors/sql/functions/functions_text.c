@@ -1,9 +1,14 @@
-/* functions_text.c - functions of texts. They count characters, not bytes. See eval.h. */
+/* functions_text.c - functions of texts. They count characters, not bytes. See functions.h. */
 #include <locale.h>
 #include <wctype.h>
 
-#include "processors/sql/language/eval.h"
+#include "processors/sql/functions/functions.h"
 #include "protocol/formats/json/json.h"
+
+/* Variants of the functions. */
+enum { TO_LOWER, TO_UPPER };
+enum { AT_START = 1, AT_END = 2 };
+enum { IGNORES_CASE = 1 };
 
 /* ---- UTF-8 ----------------------------------------------------------------------------------- */
 
@@ -104,7 +109,7 @@ static struct sql_value change_case(struct sql_frame *frame, struct sql_value te
 static struct sql_value upper_lower(const struct sql_expr *expr, struct sql_frame *frame)
 {
     SQL_ARG(text, 0);
-    return change_case(frame, text, expr->function->name[0] == 'u');
+    return change_case(frame, text, expr->function->variant == TO_UPPER);
 }
 
 /* ---- parts ----------------------------------------------------------------------------------- */
@@ -134,7 +139,7 @@ static struct sql_value left_right(const struct sql_expr *expr, struct sql_frame
 {
     SQL_ARG(text, 0);
     SQL_ARG(count, 1);
-    if (expr->function->name[0] == 'l')
+    if (expr->function->variant == AT_START)
         return slice(text, 0, count.i);
     int64_t from = count_characters(text) - (count.i < 0 ? 0 : count.i);
     return slice(text, from < 0 ? 0 : from, INT64_MAX);
@@ -187,17 +192,17 @@ static struct sql_value replace(const struct sql_expr *expr, struct sql_frame *f
 static struct sql_value trim(const struct sql_expr *expr, struct sql_frame *frame)
 {
     struct sql_value characters = value_text(" \t\r\n", 4);
-    char side = expr->function->name[0];
+    int sides = expr->function->variant;
     SQL_ARG(text, 0);
     if (expr->arg_count > 1) {
         SQL_ARG(given, 1);
         characters = given;
     }
-    while (side != 'r' && text.n && memchr(characters.p, *text.p, characters.n)) {
+    while ((sides & AT_START) && text.n && memchr(characters.p, *text.p, characters.n)) {
         text.p++;
         text.n--;
     }
-    while (side != 'l' && text.n && memchr(characters.p, text.p[text.n - 1], characters.n))
+    while ((sides & AT_END) && text.n && memchr(characters.p, text.p[text.n - 1], characters.n))
         text.n--;
     return text;
 }
@@ -214,13 +219,13 @@ static struct sql_value pad(const struct sql_expr *expr, struct sql_frame *frame
     int64_t missing = length.i - have;
     if (missing > SQL_TEXT_VALUE_MAX / 4)
         return sql_row_fails(frame, "a text is longer than %d MiB", SQL_TEXT_VALUE_MAX >> 20);
-    if (expr->function->name[0] == 'r')
+    if (expr->function->variant == AT_END)
         out_bytes(&padded, text.p, text.n);
     for (int64_t step = count_characters(with); missing > 0; missing -= step) {
         struct sql_value part = slice(with, 0, missing);
         out_bytes(&padded, part.p, part.n);
     }
-    if (expr->function->name[0] == 'l')
+    if (expr->function->variant == AT_START)
         out_bytes(&padded, text.p, text.n);
     struct sql_value result = sql_text_result(frame, bytes_of(padded.data, padded.len));
     out_done(&padded);
@@ -379,7 +384,7 @@ static struct sql_value is_like(const struct sql_expr *expr, struct sql_frame *f
         SQL_ARG(given, 2);
         escape = given.n == 1 ? *given.p : -1;
     }
-    if (expr->function->name[0] == 'i') {
+    if (expr->function->variant == IGNORES_CASE) {
         text = change_case(frame, text, false);
         pattern = change_case(frame, pattern, false);
     }
@@ -387,10 +392,10 @@ static struct sql_value is_like(const struct sql_expr *expr, struct sql_frame *f
 }
 
 const struct sql_function sql_text_functions[] = {
-    { "upper", "v>v", upper_lower, "UPPER(text): in upper case" },
-    { "ucase", "v>v", upper_lower },
-    { "lower", "v>v", upper_lower, "LOWER(text): in lower case" },
-    { "lcase", "v>v", upper_lower },
+    { "upper", "v>v", upper_lower, "UPPER(text): in upper case", .variant = TO_UPPER },
+    { "ucase", "v>v", upper_lower, .variant = TO_UPPER },
+    { "lower", "v>v", upper_lower, "LOWER(text): in lower case", .variant = TO_LOWER },
+    { "lcase", "v>v", upper_lower, .variant = TO_LOWER },
     { "length", "v>i", length, "LENGTH(text): the number of its characters" },
     { "length", "y>i", length },
     { "len", "v>i", length },
@@ -400,19 +405,23 @@ const struct sql_function sql_text_functions[] = {
     { "substr", "vii>v", substring },
     { "substring", "vi>v", substring },
     { "substring", "vii>v", substring },
-    { "left", "vi>v", left_right, "LEFT(text, count): the first characters" },
-    { "right", "vi>v", left_right, "RIGHT(text, count): the last characters" },
+    { "left", "vi>v", left_right, "LEFT(text, count): the first characters", .variant = AT_START },
+    { "right", "vi>v", left_right, "RIGHT(text, count): the last characters", .variant = AT_END },
     { "instr", "vv>i", position, "INSTR(text, part): where the part begins; 0: it is not there" },
     { "starts_with", "vv>b", starts_with, "STARTS_WITH(text, start): whether it begins like this" },
     { "replace", "vvv>v", replace, "REPLACE(text, part, by): with another text for each part" },
-    { "trim", "v>v", trim, "TRIM(text [, characters]): without blanks at both ends" },
-    { "trim", "vv>v", trim },
-    { "ltrim", "v>v", trim, "LTRIM(text [, characters]): without blanks at the start" },
-    { "ltrim", "vv>v", trim },
-    { "rtrim", "v>v", trim, "RTRIM(text [, characters]): without blanks at the end" },
-    { "rtrim", "vv>v", trim },
-    { "lpad", "viv>v", pad, "LPAD(text, length, with): filled up at the start" },
-    { "rpad", "viv>v", pad, "RPAD(text, length, with): filled up at the end" },
+    { "trim", "v>v", trim, "TRIM(text [, characters]): without blanks at both ends",
+        .variant = AT_START | AT_END },
+    { "trim", "vv>v", trim, .variant = AT_START | AT_END },
+    { "ltrim", "v>v", trim, "LTRIM(text [, characters]): without blanks at the start",
+        .variant = AT_START },
+    { "ltrim", "vv>v", trim, .variant = AT_START },
+    { "rtrim", "v>v", trim, "RTRIM(text [, characters]): without blanks at the end",
+        .variant = AT_END },
+    { "rtrim", "vv>v", trim, .variant = AT_END },
+    { "lpad", "viv>v", pad, "LPAD(text, length, with): filled up at the start",
+        .variant = AT_START },
+    { "rpad", "viv>v", pad, "RPAD(text, length, with): filled up at the end", .variant = AT_END },
     { "reverse", "v>v", reverse, "REVERSE(text): from the end to the start" },
     { "split", "vv>V", split, "SPLIT(text, separator): an array of its parts" },
     { "split_part", "vvi>v", split_part,
@@ -420,7 +429,7 @@ const struct sql_function sql_text_functions[] = {
     { "hashtags", "v>V", hashtags, "HASHTAGS(text): an array of its #tags, in lower case" },
     { "like", "vv>b", is_like },
     { "like", "vvv>b", is_like },
-    { "ilike", "vv>b", is_like },
-    { "ilike", "vvv>b", is_like },
+    { "ilike", "vv>b", is_like, .variant = IGNORES_CASE },
+    { "ilike", "vvv>b", is_like, .variant = IGNORES_CASE },
     { 0 },
 };

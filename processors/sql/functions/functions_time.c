@@ -1,7 +1,7 @@
-/* functions_time.c - functions of times. All of them work in UTC. See eval.h. */
+/* functions_time.c - functions of times. All of them work in UTC. See functions.h. */
 #include <stdio.h>
 
-#include "processors/sql/language/eval.h"
+#include "processors/sql/functions/functions.h"
 #include "processors/sql/language/words.h"
 #include "protocol/formats/iso_time.h"
 #include "protocol/text/c_locale.h"
@@ -83,13 +83,13 @@ static int64_t extract_from(int64_t time_ms, enum unit unit)
     }
 }
 
+/* Read the constant unit. The variant of the function is the last unit that it takes. */
 static const char *prepare_unit(struct sql_expr *expr, struct arena *arena)
 {
     const struct sql_expr *name = expr->args[0];
     enum unit unit = name->kind == EXPR_LITERAL ? unit_of(value_bytes(name->constant)) : UNIT_NONE;
-    bool extracts = expr->function->name[0] == 'e';
     expr->data = arena_copy(arena, &unit, sizeof(unit));
-    if (!expr->data || unit == UNIT_NONE || (!extracts && unit > UNIT_MILLISECOND))
+    if (!expr->data || (int)unit > expr->function->variant)
         return "the unit must be YEAR, QUARTER, MONTH, WEEK, DAY, HOUR, MINUTE, SECOND or "
                "MILLISECOND; EXTRACT also has DOW, DOY and EPOCH";
     return NULL;
@@ -232,9 +232,10 @@ static struct sql_value now(const struct sql_expr *expr, struct sql_frame *frame
 
 const struct sql_function sql_time_functions[] = {
     { "extract", "vt>i", extract, "EXTRACT(unit FROM time): a part of a time, such as its HOUR",
-        prepare_unit },
+        prepare_unit, .variant = UNIT_EPOCH },
     { "date_trunc", "vt>t", truncate_time,
-        "DATE_TRUNC('unit', time): the beginning of its hour, day, week and so on", prepare_unit },
+        "DATE_TRUNC('unit', time): the beginning of its hour, day, week and so on", prepare_unit,
+        .variant = UNIT_MILLISECOND },
     { "date_format", "tv>v", format_time,
         "DATE_FORMAT(time, format): a text; formats are yyyy-MM-dd HH:mm:ss.SSS or %Y-%m-%d" },
     { "to_timestamp", "i>t", to_timestamp,

@@ -1,8 +1,8 @@
-/* operators.c - the operators, as functions. See eval.h. */
+/* operators.c - the operators, as functions. See functions.h. */
 #include <math.h>
 #include <xxhash.h>
 
-#include "processors/sql/language/eval.h"
+#include "processors/sql/functions/functions.h"
 
 /* ---- arithmetic ------------------------------------------------------------------------------ */
 
@@ -187,7 +187,7 @@ const struct sql_function sql_operators[] = {
     { "-", "d>d", negate_double },
     { "-", "n>n", negate_int },
     { "*", "ii>i", multiply_int },
-    { "*", "mm>m", multiply_int },
+    { "*", "mm>M", multiply_int },
     { "*", "dd>d", multiply_double },
     { "*", "ni>n", multiply_int },
     { "*", "in>n", multiply_int },

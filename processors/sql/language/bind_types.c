@@ -201,6 +201,7 @@ static struct sql_type result_type(
     case '1': return expr->args[0]->type;
     case 'e': return nested_argument(expr)->fields[0].type;
     case 'f': return field_type(binder, expr);
+    case 'M': return sql_type_of(SQL_DECIMAL);
     case 'V': return bind_array_of(binder, sql_type_of(SQL_VARCHAR));
     case '*':
     case '[':
@@ -215,7 +216,7 @@ static void convert_args(struct sql_binder *binder, struct sql_expr *expr, const
 {
     struct sql_type common;
     uint8_t scale = 0;
-    bool product = expr->function->name[0] == '*';
+    bool product = strchr(signature, '>')[1] == 'M';
     (void)common_type(expr, signature, &common);
     for (size_t i = 0; i < expr->arg_count; i++)
         scale = expr->args[i]->type.scale > scale ? expr->args[i]->type.scale : scale;
@@ -311,9 +312,10 @@ void bind_function(struct sql_binder *binder, struct sql_expr *expr)
     expr->function = choice.best;
     convert_args(binder, expr, signature);
     expr->type = result_type(binder, expr, signature);
-    if (expr->type.kind == SQL_DECIMAL && strchr(signature, '>')[1] == 'm') {
+    char result = strchr(signature, '>')[1];
+    if (result == 'm' || result == 'M') {
         int scale = expr->args[0]->type.scale;
-        scale += choice.best->name[0] == '*' ? expr->args[1]->type.scale : 0;
+        scale += result == 'M' ? expr->args[1]->type.scale : 0;
         if (scale > SQL_DECIMAL_DIGITS_MAX)
             bind_fail(binder, expr->place,
                 "the product has %d digits after the point, more than %d", scale,

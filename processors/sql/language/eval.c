@@ -72,14 +72,3 @@ struct sql_value sql_text_result(struct sql_frame *frame, struct bytes text)
         memcpy(copy, text.data, text.len);
     return value_text(copy, text.len);
 }
-
-void sql_each_function(
-    void (*each)(void *context, const struct sql_function *function), void *context)
-{
-    const struct sql_function *const lists[] = { sql_operators, sql_number_functions,
-        sql_text_functions, sql_time_functions, sql_json_functions, sql_regexp_functions };
-    for (size_t i = 0; i < ARRAY_COUNT(lists); i++) {
-        for (const struct sql_function *function = lists[i]; function->name; function++)
-            each(context, function);
-    }
-}

@@ -75,24 +75,21 @@ static inline struct sql_value sql_run(const struct sql_expr *expr, struct sql_f
  *     *                 any type; all arguments with * have the same one
  *     .                 any type, each its own
  *     +                 the argument before can be repeated
- * The result can also be 1 (the type of the first argument), e (of its elements), [ (an array of
- * its type), * (the common type), or V (ARRAY<VARCHAR>).
+ *     e                 the type of the elements of the first argument
+ * The result can also be 1 (the type of the first argument), f (of its field), * (the common type),
+ * [ (an array of the common type), V (ARRAY<VARCHAR>), or M (a DECIMAL with the sum of the scales).
  */
 struct sql_function {
     const char *name, *signature;
     struct sql_value (*run)(const struct sql_expr *expr, struct sql_frame *frame);
-    const char *help; /* NULL for operators */
+    const char *help; /* for SHOW FUNCTIONS; NULL for operators, aliases and further signatures */
     /* Prepare expr->data, for example from a constant argument. May be NULL. Returns an error text
      * or NULL. */
     const char *(*prepare)(struct sql_expr *expr, struct arena *arena);
     void (*release)(struct sql_expr *expr); /* free what `prepare` has allocated; or NULL */
+    int variant; /* chooses the behaviour of a `run` or `prepare` that several rows share */
 };
 
-/* For a function: compute argument `i`, and return NULL if it is NULL. */
-#define SQL_ARG(name, i)                                                                           \
-    struct sql_value name = sql_run(expr->args[i], frame);                                         \
-    if (name.tag == VALUE_NULL)                                                                    \
-    return name
 /* Return a copy of a text in the memory of the frame. */
 struct sql_value sql_text_result(struct sql_frame *frame, struct bytes text);
 
@@ -110,10 +107,7 @@ enum sql_aggregate_kind {
     AGGREGATE_LAST,
 };
 
-/* The lists of functions end with a NULL name. */
-extern const struct sql_function sql_operators[], sql_number_functions[], sql_text_functions[],
-    sql_time_functions[], sql_json_functions[], sql_regexp_functions[];
-/* Call `each` for all functions and operators. */
+/* Call `each` for all functions and operators: see functions/functions.h. */
 void sql_each_function(
     void (*each)(void *context, const struct sql_function *function), void *context);
 

@@ -1,0 +1,23 @@
+/*
+ * functions.h - the tables of scalar functions and operators.
+ *
+ * To add a function, write it and add a row for each of its signatures to the table of its file:
+ * see struct sql_function. All engines call it through that row. A new table also needs a line
+ * here, in functions.c and in meson.build.
+ */
+#ifndef PROCESSORS_SQL_FUNCTIONS_FUNCTIONS_H
+#define PROCESSORS_SQL_FUNCTIONS_FUNCTIONS_H
+
+#include "processors/sql/language/eval.h"
+
+/* Compute argument `i` into a new variable, and return NULL from the function if it is NULL. */
+#define SQL_ARG(name, i)                                                                           \
+    struct sql_value name = sql_run(expr->args[i], frame);                                         \
+    if (name.tag == VALUE_NULL)                                                                    \
+    return name
+
+/* Each table ends with a NULL name. */
+extern const struct sql_function sql_operators[], sql_number_functions[], sql_text_functions[],
+    sql_time_functions[], sql_json_functions[], sql_regexp_functions[];
+
+#endif

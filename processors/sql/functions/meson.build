@@ -1,0 +1,2 @@
+sql_function_files = files('calendar.c', 'functions.c', 'functions_json.c', 'functions_number.c',
+  'functions_regexp.c', 'functions_text.c', 'functions_time.c', 'operators.c')
