@@ -179,6 +179,14 @@ def test_errors_show_the_place_and_the_nearest_word() -> None:
     assert refused.returncode == 1 and b"only a Millrace broker" in refused.stderr, refused.stderr
 
 
+def test_mark_of_an_error_counts_what_precedes_the_statement() -> None:
+    broker = harness.shared_broker()
+    for local in (False, True):
+        refused = sql(broker, "/* why */ CREATE STREAM late (n BIGINT) WITH (nope='n')", local=local, check=False)
+        line, mark = refused.stderr.decode().splitlines()[-2:]
+        assert mark.index("^") == line.index("nope"), (local, refused.stderr)
+
+
 def test_changes_arrive_until_the_client_is_interrupted() -> None:
     broker = harness.shared_broker()
     topic = with_posts(broker)

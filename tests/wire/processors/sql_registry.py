@@ -79,7 +79,7 @@ def test_inserted_rows_have_the_newest_schema_of_the_subject() -> None:
     with harness.Broker() as broker, schema_registry.Registry() as registry:
         add_orders(broker, registry)
         sql(broker, f"CREATE STREAM orders {with_registry(registry)};"
-            " INSERT INTO orders (id, customer) VALUES (21, '{\"name\":\"ann\"}')")
+            " INSERT INTO orders (id, customer) VALUES (21, REGEXP_REPLACE('{\"name\":\"?\"}', '[?]', 'ann'))")
         assert values(broker, "orders") == [bytes.fromhex(RECORD)] * 2
         assert not any(request.startswith("POST") for request in registry.requests), registry.requests
 
