@@ -14,7 +14,7 @@
 struct follow {
     char name[40];    /* of the query, its processor and its topic */
     int64_t position; /* offset of the next row */
-    int64_t page_end; /* the present page ends before this offset */
+    int64_t page_end; /* the current page ends before this offset */
     bool limited;     /* the query has LIMIT, and `left` is the number of further rows */
     uint64_t left;
     struct sql_script script; /* declares what the query writes */

@@ -1,4 +1,4 @@
-/* lists_groups.c - the lists system.groups and system.offsets, as lines of JSON. See service.h. */
+/* lists_groups.c - the lists system.groups and system.offsets, as lines of JSON. See lists.h. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>

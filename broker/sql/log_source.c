@@ -8,7 +8,7 @@
 
 enum source_kind { SOURCE_OPEN, SOURCE_READ, SOURCE_FIND_TIME, SOURCE_LIST };
 
-/* A request of a thread. */
+/* A request from a query's thread. */
 struct source_request {
     struct list link;
     struct log_source *source;
@@ -22,7 +22,7 @@ struct source_request {
     struct sql_chunk chunk;
     struct out *list;
     int status;
-    /* the end of the request */
+    /* completion */
     pthread_cond_t finished;
     bool done; /* protected by source->lock */
     /* used by the loop's thread */
@@ -168,8 +168,8 @@ static void finish_read(struct source_request *request, int status)
     const struct log *log = request->read.log;
     chunk->end_offset = request->end;
     if (buffer && request->offset < log->start_offset) {
-        /* These records were deleted during the read, and also the information which of their
-         * transactions were aborted. */
+        /* These records were deleted during the read, so it is no longer known which of them were
+         * aborted. */
         buffer_unref(buffer);
         if (log->start_offset < request->end)
             chunk->end_offset = log->start_offset;

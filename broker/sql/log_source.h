@@ -34,11 +34,11 @@ struct log_source {
 };
 
 void log_source_init(struct log_source *source, struct broker *broker);
-/* On the loop's thread, in each turn: handle the new requests. */
+/* Handle the new requests, in each turn of the loop. */
 void log_source_turn(struct log_source *source);
-/* On the loop's thread: refuse all requests, those that wait and later ones. */
+/* Refuse all pending and later requests, on the loop's thread. */
 void log_source_end(struct log_source *source);
-/* Let all threads that wait go on, without using the storage. */
+/* Wake all waiting threads, without using the storage. */
 void log_source_abandon(struct log_source *source);
 void log_source_done(struct log_source *source);
 

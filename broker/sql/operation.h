@@ -19,7 +19,7 @@ struct operation {
     bool replace, delete_topic;
     /* what the catalog had before; NULL: nothing */
     char *old_declaration, *old_query;
-    /* the step after the present one; NULL: no step has begun */
+    /* the step after the current one; NULL: no step has begun */
     void (*next)(struct operation *operation);
     /* Called if the processor can't be loaded; see load.error. NULL: respond with that error. */
     void (*refused)(struct operation *operation);

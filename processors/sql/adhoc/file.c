@@ -81,8 +81,8 @@ static enum sql_kind kind_of_cell(struct bytes cell, bool quoted)
     return sql_text_read(json, sql_type_of(SQL_BIGINT), &value) ? SQL_BIGINT : SQL_VARCHAR;
 }
 
-/* Find the delimiter in the first row. `sep=;` in front of it names one, as spreadsheets write it.
- * */
+/* Find the delimiter in the first row. Spreadsheets can name it in a line `sep=;` before that
+ * row. */
 static uint8_t find_delimiter(struct bytes row, bool *ret_named)
 {
     static const char delimiters[] = ",;\t|";
@@ -104,8 +104,8 @@ static uint8_t find_delimiter(struct bytes row, bool *ret_named)
 
 enum first_row { ROW_TITLE, ROW_NAMES, ROW_VALUES };
 
-/* Find out what the first row is. A title stands alone in a row with several cells. Names are
- * texts: one of them is neither a number nor a time. */
+/* Find out what the first row is. A title stands alone in a row with several cells. A header has at
+ * least one cell that is neither a number nor a time. */
 static enum first_row kind_of_row(struct bytes row, uint8_t delimiter, struct sql_scratch *scratch)
 {
     struct sql_cells cells = { .line = row, .delimiter = delimiter };

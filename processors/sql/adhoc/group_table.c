@@ -1,8 +1,8 @@
 /*
  * group_table.c - see group_table.h.
  *
- * The number of a group is that of its block, and its distance from the start of the block in units
- * of UNIT bytes. The first unit of the first block is not used, so no group has the number 0.
+ * The number of a group consists of the index of its block and its offset in the block, in units of
+ * UNIT bytes. The first unit of the first block is not used, so no group has the number 0.
  */
 #include "processors/sql/adhoc/group_table.h"
 
@@ -13,11 +13,11 @@
 enum {
     CACHE_LINE = 64,
     UNIT = 32,
-    BLOCK_BITS = 17, /* of a number, for the distance from the start of the block */
+    BLOCK_BITS = 17, /* bits of a group's number for its offset in the block */
     BLOCK_MIN = 64 << 10,
     BLOCK_MAX = UNIT << BLOCK_BITS, /* a block with one group can be larger */
     BLOCKS_MAX = 1 << (32 - BLOCK_BITS),
-    PLACES_MIN = 256,
+    SLOTS_MIN = 256,
 };
 
 static size_t round_up(size_t size, size_t unit)
@@ -53,7 +53,7 @@ void group_table_done(struct group_table *table)
     for (size_t i = 0; i < table->block_count; i++)
         mem_free_huge(table->blocks[i].memory, table->blocks[i].size + CACHE_LINE);
     mem_free(table->blocks);
-    mem_free_huge(table->places, table->capacity * sizeof(*table->places));
+    mem_free_huge(table->slots, table->capacity * sizeof(*table->slots));
 }
 
 /* ---- memory ---------------------------------------------------------------------------------- */
@@ -108,24 +108,24 @@ struct sql_group *group_table_next(const struct group_table *table, struct group
     return group;
 }
 
-/* ---- places ---------------------------------------------------------------------------------- */
+/* ---- slots ----------------------------------------------------------------------------------- */
 
 static bool grow(struct group_table *table)
 {
-    size_t capacity = table->capacity ? 2 * table->capacity : PLACES_MIN;
-    if (!sql_run_takes_memory(table->run, (capacity - table->capacity) * sizeof(*table->places)))
+    size_t capacity = table->capacity ? 2 * table->capacity : SLOTS_MIN;
+    if (!sql_run_takes_memory(table->run, (capacity - table->capacity) * sizeof(*table->slots)))
         return false;
-    struct group_place *places = mem_zalloc_huge(capacity * sizeof(*places));
+    struct group_slot *slots = mem_zalloc_huge(capacity * sizeof(*slots));
     for (size_t i = 0; i < table->capacity; i++) {
-        if (!table->places[i].group)
+        if (!table->slots[i].group)
             continue;
-        size_t at = table->places[i].hash & (capacity - 1);
-        while (places[at].group)
+        size_t at = table->slots[i].hash & (capacity - 1);
+        while (slots[at].group)
             at = (at + 1) & (capacity - 1);
-        places[at] = table->places[i];
+        slots[at] = table->slots[i];
     }
-    mem_free_huge(table->places, table->capacity * sizeof(*places));
-    table->places = places;
+    mem_free_huge(table->slots, table->capacity * sizeof(*slots));
+    table->slots = slots;
     table->capacity = capacity;
     return true;
 }
@@ -151,28 +151,28 @@ struct sql_group *group_table_find(struct group_table *table, struct bytes key, 
     if (table->count * 3 >= table->capacity * 2 && !grow(table))
         return NULL;
     size_t mask = table->capacity - 1, at = hash & mask;
-    for (uint32_t number; (number = table->places[at].group); at = (at + 1) & mask) {
+    for (uint32_t number; (number = table->slots[at].group); at = (at + 1) & mask) {
         struct sql_group *group = group_at(table, number);
-        if (table->places[at].hash == hash && has_key(group, key))
+        if (table->slots[at].hash == hash && has_key(group, key))
             return group;
     }
     uint32_t number = add_group(table, key);
     if (!number)
         return NULL;
-    table->places[at] = (struct group_place){ hash, number };
+    table->slots[at] = (struct group_slot){ hash, number };
     table->count++;
     return group_at(table, number);
 }
 
-void group_table_load_place(const struct group_table *table, uint32_t hash)
+void group_table_load_slot(const struct group_table *table, uint32_t hash)
 {
     if (table->capacity)
-        __builtin_prefetch(&table->places[hash & (table->capacity - 1)]);
+        __builtin_prefetch(&table->slots[hash & (table->capacity - 1)]);
 }
 
 void group_table_load_group(const struct group_table *table, uint32_t hash)
 {
-    uint32_t number = table->capacity ? table->places[hash & (table->capacity - 1)].group : 0;
+    uint32_t number = table->capacity ? table->slots[hash & (table->capacity - 1)].group : 0;
     if (number)
         __builtin_prefetch(group_at(table, number));
 }

@@ -1,8 +1,8 @@
 /*
  * group_table.h - the groups of an ad-hoc query by their keys.
  *
- * With many groups, a query takes about as long as it waits for memory. So places are small, and
- * what a row changes is in one cache line. The caller can load that line in advance.
+ * With many groups, cache misses take most of the time of a query. So slots are small, and what a
+ * row changes is in one cache line. The caller can prefetch that line.
  */
 #ifndef SQL_GROUP_TABLE_H
 #define SQL_GROUP_TABLE_H
@@ -25,10 +25,10 @@ struct group_table {
         void *memory;
     } * blocks;
     size_t block_count, block_capacity;
-    struct group_place {
+    struct group_slot {
         uint32_t hash;
-        uint32_t group; /* see group_at; 0: the place is free */
-    } * places;
+        uint32_t group; /* see group_at; 0: the slot is free */
+    } * slots;
     size_t count, capacity;
 };
 
@@ -38,12 +38,12 @@ void group_table_done(struct group_table *table);
 uint32_t group_table_hash(struct bytes key);
 /* Return the group with a key, which is added if it is new. NULL: memory is used up. */
 struct sql_group *group_table_find(struct group_table *table, struct bytes key, uint32_t hash);
-/* Load the place for a hash into the cache. */
-void group_table_load_place(const struct group_table *table, uint32_t hash);
-/* Load the group that is probably the one with this hash. Its place should be in the cache. */
+/* Prefetch the slot for a hash. */
+void group_table_load_slot(const struct group_table *table, uint32_t hash);
+/* Prefetch the group that is probably the one with this hash. Its slot should be in the cache. */
 void group_table_load_group(const struct group_table *table, uint32_t hash);
 
-/* Return what comes after the key of a group. */
+/* Return the value of a group, which follows its key. */
 static inline void *group_value(const struct group_table *table, struct sql_group *group)
 {
     size_t at = offsetof(struct sql_group, key) + group->key_len;

@@ -69,7 +69,7 @@ static int compare_entries(const void *a, const void *b)
     return bytes_compare(*x, *y);
 }
 
-/* Put the entries in order, and drop those that the aggregate does not need. */
+/* Sort the entries, and drop those that the aggregate does not need. */
 static void order_list(const struct sql_aggregate *aggregate, struct sql_list *list)
 {
     struct sql_entries entries = sql_entries_in(&list->entries);
@@ -171,15 +171,14 @@ static struct sql_pending *pending_row(struct sql_groups *groups, size_t age)
                             GROUPS_PENDING];
 }
 
-/* Hash the key of a row and load its place into the cache, and load the group of an earlier row.
- * The key of the newest row is not used: a processor stalls if it loads bytes at once that it has
- * stored in other pieces. */
+/* Hash the key of a row and prefetch its slot; prefetch the group of an earlier row. The key of the
+ * newest row is not read yet, because store forwarding would stall the CPU. */
 static void load_groups(struct sql_groups *groups)
 {
     struct sql_pending *row = pending_row(groups, 1);
     if (row) {
         row->hash = pending_hash(row);
-        group_table_load_place(&groups->table, row->hash);
+        group_table_load_slot(&groups->table, row->hash);
     }
     if ((row = pending_row(groups, GROUPS_PENDING / 2)))
         group_table_load_group(&groups->table, row->hash);
@@ -195,7 +194,7 @@ static void write_key(struct out *key, const struct sql_query *query, struct sql
     }
 }
 
-/* Let a row wait until its group is in the cache. Its values are numbers. */
+/* Queue a row while its group is prefetched. Its aggregates take only numbers. */
 static bool add_later(struct sql_groups *groups, struct sql_frame *frame)
 {
     const struct sql_aggregates *aggregates = groups->aggregates;
@@ -213,7 +212,8 @@ static bool add_later(struct sql_groups *groups, struct sql_frame *frame)
     return true;
 }
 
-/* Add a row at once. All arguments are computed first, because a row that fails counts nowhere. */
+/* Add a row at once. All arguments are computed first, so that a row that fails changes no
+ * aggregate. */
 static bool add_with_lists(
     struct sql_groups *groups, struct sql_frame *frame, const struct sql_value record[3])
 {
@@ -278,12 +278,12 @@ bool sql_groups_merge(struct sql_groups *groups, const struct sql_groups *from)
     struct sql_group *others[GROUPS_PENDING];
     uint32_t hashes[GROUPS_PENDING];
     size_t count;
-    do { /* load the groups for several keys into the cache at the same time */
+    do { /* prefetch the groups of several keys at once */
         for (count = 0; count < GROUPS_PENDING; count++) {
             if (!(others[count] = group_table_next(&from->table, &cursor)))
                 break;
             hashes[count] = group_table_hash(bytes_of(others[count]->key, others[count]->key_len));
-            group_table_load_place(&groups->table, hashes[count]);
+            group_table_load_slot(&groups->table, hashes[count]);
         }
         for (size_t i = 0; i < count; i++)
             group_table_load_group(&groups->table, hashes[i]);

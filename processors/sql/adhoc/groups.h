@@ -5,14 +5,14 @@
 #include "processors/sql/adhoc/group_table.h"
 #include "processors/sql/rows/aggregate.h"
 
-/* What an aggregate keeps besides its cell. Entries are appended, and put in order from time to
- * time; see aggregate.h. */
+/* What an aggregate keeps besides its cell. Entries are appended, and sorted from time to time; see
+ * aggregate.h. */
 struct sql_list {
     struct out entries;
-    size_t ordered; /* how many bytes at the start are in order, without repetition */
+    size_t ordered; /* how many bytes at the start are sorted and distinct */
 };
 
-/* Add an entry to a list, which is put in order if it has grown much. */
+/* Add an entry to a list, and sort the list if it has grown enough. */
 void sql_list_add(const struct sql_aggregate *aggregate, struct sql_list *list, struct bytes entry);
 /* Return the entries in order. They are valid until the list changes. */
 struct sql_entries sql_list_entries(const struct sql_aggregate *aggregate, struct sql_list *list);
@@ -29,7 +29,7 @@ struct sql_groups {
     struct group_table table;
     bool counts;
     struct out key, entry;
-    /* Rows whose groups are being loaded into the cache. They are added a few rows later. */
+    /* Rows whose groups are being prefetched. They are added a few rows later. */
     struct sql_pending {
         uint32_t hash; /* not set in the newest row */
         struct out key;

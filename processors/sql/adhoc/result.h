@@ -1,5 +1,5 @@
 /*
- * result.h - the rows of a result: puts them in order, removes repeated ones, and passes them on.
+ * result.h - the rows of a result: sorts them, removes duplicates, and passes them on.
  */
 #ifndef SQL_RESULT_H
 #define SQL_RESULT_H
@@ -8,7 +8,7 @@
 
 struct sql_result {
     struct sql_run *run;
-    bool kept;           /* rows are kept until all of them are there */
+    bool kept;           /* rows are buffered until the input ends */
     uint64_t skip, left; /* OFFSET and LIMIT */
     bool finished;       /* no further row is needed */
     bool paused;         /* the caller has enough rows for now */
@@ -27,7 +27,7 @@ void sql_result_done(struct sql_result *result);
 /* Add the row of the frame. `tie`: decides the order of rows that are equal. Returns 0, or -E2BIG
  * if memory is used up. */
 int sql_result_add(struct sql_result *result, struct sql_frame *frame, struct bytes tie) MUST_CHECK;
-/* Put the kept rows in order. */
+/* Sort the kept rows. */
 void sql_result_order(struct sql_result *result);
 /* Pass on kept rows until the caller has enough. Returns whether there are more. */
 bool sql_result_pass(struct sql_result *result);

@@ -12,7 +12,7 @@
 
 enum {
     UNPACKED_MAX = 256 << 20,
-    NEWEST_SHARE = 16, /* the keys of a table can take so many times the memory of a query */
+    NEWEST_SHARE = 16, /* a table's keys may take this multiple of the memory limit */
 };
 
 /* ---- needed records -------------------------------------------------------------------------- */
@@ -93,7 +93,7 @@ void sql_needed_by(
 
 /* ---- the newest records of a table ----------------------------------------------------------- */
 
-static size_t place_of(const struct sql_newest *newest, uint64_t hash)
+static size_t slot_of(const struct sql_newest *newest, uint64_t hash)
 {
     size_t at = hash & (newest->capacity - 1);
     while (newest->hashes[at] && newest->hashes[at] != hash)
@@ -109,7 +109,7 @@ static void newest_grow(struct sql_newest *newest)
     for (size_t i = 0; i < newest->capacity; i++) {
         if (!newest->hashes[i])
             continue;
-        size_t at = place_of(&grown, newest->hashes[i]);
+        size_t at = slot_of(&grown, newest->hashes[i]);
         grown.hashes[at] = newest->hashes[i];
         grown.offsets[at] = newest->offsets[i];
     }
@@ -129,7 +129,7 @@ static void newest_set(struct sql_newest *newest, struct bytes key, int64_t offs
     uint64_t hash = key_hash(key);
     if (newest->count * 4 >= newest->capacity * 3)
         newest_grow(newest);
-    size_t at = place_of(newest, hash);
+    size_t at = slot_of(newest, hash);
     newest->count += !newest->hashes[at];
     newest->hashes[at] = hash;
     newest->offsets[at] = offset;
@@ -137,7 +137,7 @@ static void newest_set(struct sql_newest *newest, struct bytes key, int64_t offs
 
 static bool is_newest(const struct sql_newest *newest, struct bytes key, int64_t offset)
 {
-    return newest->capacity && newest->offsets[place_of(newest, key_hash(key))] == offset;
+    return newest->capacity && newest->offsets[slot_of(newest, key_hash(key))] == offset;
 }
 
 /* ---- chunks ---------------------------------------------------------------------------------- */

@@ -27,7 +27,7 @@ void sql_needed_by(
 
 /* The newest records of each key, for the rows of a table. Keys are known by their hashes. */
 struct sql_newest {
-    uint64_t *hashes; /* 0: a free place */
+    uint64_t *hashes; /* 0: a free slot */
     int64_t *offsets;
     size_t count, capacity;
 };
@@ -37,8 +37,8 @@ struct sql_scanner {
     struct sql_run *run;
     const struct sql_from *from;
     struct sql_offsets *partitions; /* `start` is the next offset to read */
-    int64_t *first; /* of each partition: batches can begin with records that were deleted */
-    bool *busy;     /* a thread reads the next chunk */
+    int64_t *first;            /* first offset of each partition: a batch can begin before it */
+    bool *busy;                /* a thread reads the next chunk */
     struct sql_newest *newest; /* of a table, for each partition; otherwise NULL */
     size_t count, next;
     pthread_mutex_t lock;
@@ -58,11 +58,11 @@ struct sql_scanner {
 int sql_scanner_open(struct sql_scanner *scanner, struct sql_run *run, const struct sql_from *from,
     const struct sql_needed *needed) MUST_CHECK;
 void sql_scanner_done(struct sql_scanner *scanner);
-/* Switch on or off that the next chunks are read while the threads work. Switch it off before
- * sql_scanner_done, when the threads have ended; this waits for the reads and drops them. */
+/* Switch read-ahead on or off. Switch it off before sql_scanner_done, when the threads have ended;
+ * this waits for the reads and drops them. */
 void sql_scanner_read_ahead(struct sql_scanner *scanner, bool on);
-/* Let all threads end. The first call sets the status, and the message of the run if there is one.
- * `message`: or NULL. */
+/* Let all threads end. The first call sets the status, and the error of the run unless `message` is
+ * NULL. */
 void sql_scanner_stop(struct sql_scanner *scanner, int status, const char *message);
 
 /* Reads the rows, on one thread. */
@@ -79,7 +79,7 @@ struct sql_rows {
     bool has_chunk, in_batch;
     struct sql_header *headers;
     size_t header_capacity;
-    int64_t window_start, window_time; /* of the next window of the present record */
+    int64_t window_start, window_time; /* of the next window of the current record */
     bool in_windows;
     struct sql_scratch *scratch;
 };

@@ -35,7 +35,7 @@ void sql_run_misfit(struct sql_run *run, const char *reason)
         (void)snprintf(run->misfit, sizeof(run->misfit), "%s", reason);
 }
 
-/* Forget what an attempt has counted. */
+/* Reset the counters before SQLite runs the query again. */
 static void begin_again(struct sql_run *run)
 {
     atomic_store(&run->memory, 0);

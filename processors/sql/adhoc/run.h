@@ -1,10 +1,10 @@
 /*
  * run.h - runs an ad-hoc query: a SELECT that ends.
  *
- * It reads what its topics have when it begins. Frequent shapes (one relation with WHERE, GROUP BY,
- * ORDER BY and LIMIT) run on several threads, in scan.c. SQLite runs all others, and those whose
- * groups or rows need more memory than allowed: it keeps them in temporary files. It reads the
- * results of subqueries with groups, which scan.c runs, too. Both give the same result. Only the
+ * It reads the records that its topics have when it begins. Common queries (one relation with
+ * WHERE, GROUP BY, ORDER BY and LIMIT) run on several threads, in scan.c. SQLite runs all others,
+ * and those whose groups or rows need more memory than allowed: it keeps them in temporary files.
+ * Even then scan.c computes the subqueries with groups. Both engines give the same result. Only the
  * list of an aggregate such as COLLECT_LIST must fit into memory.
  */
 #ifndef SQL_RUN_H
@@ -27,12 +27,12 @@ enum sql_engine {
 struct sql_run {
     /* Set by the caller. */
     const struct sql_source *source;
-    const struct sql_query *query; /* complete: see bind.h */
+    const struct sql_query *query; /* bound: see bind.h */
     struct arena *arena;
     size_t memory_max; /* for groups and rows that are being sorted */
     /* What the user sets to change memory_max, for example "--memory"; for messages. Or NULL. */
     const char *memory_option;
-    int threads; /* 0: as many as the machine has processors */
+    int threads; /* 0: as many as the machine has CPUs */
     int64_t now_ms;
     enum sql_engine engine;
     atomic_bool cancelled; /* set it to let the query end with -ECANCELED */
@@ -46,7 +46,7 @@ struct sql_run {
     /* Records that did not fit, and rows and groups whose result could not be computed. All of them
      * are skipped. */
     atomic_uint_fast64_t misfits;
-    char misfit[200]; /* why the first of them did not */
+    char misfit[200]; /* the reason for the first of them */
     char error[SQL_ERROR_SIZE];
 
     /* ---- private ---- */
@@ -70,7 +70,7 @@ void sql_run_done(struct sql_run *run);
 bool sql_scan_fits(const struct sql_query *query);
 /* Return whether scan.c runs a subquery, whose result SQLite then reads. */
 bool sql_scan_fits_subquery(const struct sql_query *query);
-/* Begin. -E2BIG: it needs more memory than it may have; no row was passed on then. */
+/* Begin the query. -E2BIG: it needs more memory than it may have; no row was passed on then. */
 int sql_scan_open(struct sql_run *run) MUST_CHECK;
 int sql_scan_next(struct sql_run *run) MUST_CHECK;
 void sql_scan_close(struct sql_run *run);

@@ -42,19 +42,19 @@ bool sql_scan_fits_subquery(const struct sql_query *query)
 struct array {
     const struct sql_from *from;
     struct sql_elements elements;                /* those that are left */
-    struct sql_value values[2];                  /* the present element and its number */
+    struct sql_value values[2];                  /* the current element and its number */
     int64_t count;                               /* of the rows that the array has had */
-    struct sql_scratch scratch, element_scratch; /* of the array's text and the present element */
+    struct sql_scratch scratch, element_scratch; /* of the array's text and the current element */
 };
 
 struct worker {
     struct sql_run *run;
     struct sql_rows rows;
-    struct sql_scratch scratch; /* of the record; that of the frame is of one row */
+    struct sql_scratch scratch; /* reset for each record; the frame's is reset for each row */
     struct sql_frame frame;
     struct array *arrays;
     size_t array_count;
-    size_t level; /* the next to move: 0 is the topic, and i is arrays[i - 1] */
+    size_t level; /* which input advances next: 0 is the topic, and i is arrays[i - 1] */
     struct sql_groups groups;
     struct sql_result *result; /* NULL: rows go into groups */
     pthread_t thread;
@@ -62,8 +62,8 @@ struct worker {
     int status;
 };
 
-/* Return whether a condition is true. Of several ones with AND, the first that is not true ends it:
- * so a later one need not be computable. */
+/* Return whether a condition is true. AND stops at the first operand that is not true, so a later
+ * one can't make the row fail. */
 static bool is_true(const struct sql_expr *condition, struct sql_frame *frame)
 {
     if (condition->kind == EXPR_CALL && bytes_equal_text(condition->names[0], "and"))
@@ -96,7 +96,7 @@ static int take_row(struct worker *worker)
     return r;
 }
 
-/* Begin with the array that the present row has. One that can't be computed has no elements. */
+/* Begin with the array that the current row has. One that can't be computed has no elements. */
 static void begin_array(struct worker *worker, struct array *array)
 {
     struct sql_frame *frame = &worker->frame;
@@ -202,7 +202,7 @@ static void worker_done(struct worker *worker)
 
 /* ---- groups ---------------------------------------------------------------------------------- */
 
-/* Add the groups to the result, which puts them in order. */
+/* Add the groups to the result, which sorts them. */
 static int write_groups(struct sql_run *run, struct sql_groups *groups, struct sql_result *result)
 {
     const struct sql_query *query = run->query;
@@ -269,7 +269,7 @@ struct sql_scan {
     bool computed; /* all rows are in `result` */
 };
 
-/* Read everything, if the rows must be kept. */
+/* Read all input first, if the rows must be grouped or sorted. */
 static int compute(struct sql_run *run, struct sql_scan *scan)
 {
     int r = run_workers(scan->workers, scan->worker_count, &scan->scanner);

@@ -25,8 +25,8 @@ struct sql_offsets {
 
 struct sql_source {
     void *context;
-    /* Return the offsets that each partition of a topic has now, only committed records. The caller
-     * frees *ret with mem_free. -ENOENT: there is no such topic. */
+    /* Return the range of committed offsets in each partition of a topic. The caller frees *ret
+     * with mem_free. -ENOENT: there is no such topic. */
     int (*open)(void *context, struct bytes topic, struct sql_offsets **ret, size_t *ret_count);
     /* Read record batches from `offset` on. Batches at the end can go beyond `end`. */
     int (*read)(void *context, struct bytes topic, int32_t partition, int64_t offset, int64_t end,
@@ -41,8 +41,8 @@ struct sql_source {
      * that runs the queries of its own user sets it. A server must set it only for a caller that
      * may read each file that the server can. */
     bool reads_files;
-    /* `read` in two steps, so that the caller can work meanwhile; or NULL. begin_read does not
-     * block. Any thread must pass its result to end_read, once. */
+    /* Optional: `read` in two steps, so that the caller can work meanwhile. begin_read does not
+     * block. Its result must be passed to end_read once, on any thread. */
     void *(*begin_read)(
         void *context, struct bytes topic, int32_t partition, int64_t offset, int64_t end);
     int (*end_read)(void *context, void *read, struct sql_chunk *ret);

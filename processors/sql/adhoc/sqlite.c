@@ -7,7 +7,7 @@
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
 
-enum { PROGRESS_STEPS = 10000 }; /* of SQLite's machine, between two looks at run->cancelled */
+enum { PROGRESS_STEPS = 10000 }; /* VM instructions between two checks of run->cancelled */
 
 static int is_cancelled(void *context)
 {

@@ -2,10 +2,10 @@
  * sqlite.h - runs a query by SQLite.
  *
  * SQLite accepts names and types loosely, so it never sees the text of the user. sqlite_text.c
- * writes the complete tree again: relation i is t<i>, and its column j is c<j>. SQLite computes
+ * generates SQL from the bound tree: relation i is t<i>, and its column j is c<j>. SQLite computes
  * only comparisons and logic itself. All other parts of an expression are one call of a SQL
- * function of their own, f<n>, which runs the tree as the own engine does; most aggregates are
- * functions a<n>. The relations are virtual tables (sqlite_table.c).
+ * function of their own, f<n>, which runs the tree as scan.c does; most aggregates are functions
+ * a<n>. The relations are virtual tables (sqlite_table.c).
  *
  * A row for which an expression can't be computed is skipped. A SQL function can only return a
  * value or end the whole query. So the conditions of a SELECT also compute the expressions of its
@@ -26,7 +26,7 @@ enum sqlite_site_kind {
     SITE_AGGREGATE,
 };
 
-/* A place in the query that calls a function or an aggregate. */
+/* A call site of one of our functions or aggregates in the generated SQL. */
 struct sqlite_site {
     struct sqlite_query *query;
     struct sqlite_site *next;
@@ -54,21 +54,22 @@ struct sqlite_query {
     uint32_t site_count;
     struct sqlite_groups *groups; /* the results of subqueries: see sqlite_groups.c */
     uint32_t group_count;
-    int status;            /* the first error of a virtual table, which SQLite does not know */
-    char group_error[200]; /* why an aggregate of the present group can't be computed */
+    int status; /* the first error of a virtual table, as -errno, which SQLite would lose */
+    char group_error[200]; /* why an aggregate of the current group can't be computed */
 };
 
 /* Write the query to query->text, and create its functions and virtual tables. */
 void sqlite_write_query(struct sqlite_query *query, const struct sql_query *from);
 void sqlite_write_expr(struct sqlite_query *query, const struct sql_expr *expr);
-/* Compute a subquery with groups on the own engine, and write a SELECT of its result. Returns false
- * if SQLite must compute it. An error is in query->status. */
+/* Compute a subquery with groups with scan.c, and write a SELECT of its result. Returns false if
+ * SQLite must compute it. An error is in query->status. */
 bool sqlite_write_groups(struct sqlite_query *query, const struct sql_query *of);
 void sqlite_groups_done(struct sqlite_query *query);
 
 /* ---- calls: sqlite_call.c -------------------------------------------------------------------- */
 
-/* Return whether SQLite can't compute the expression itself. Parts of its leaves do not count. */
+/* Return whether SQLite can't compute the expression itself. Its leaves (see sqlite_site.expr) are
+ * not examined. */
 bool sqlite_needs_call(const struct sql_expr *expr);
 /* Write an expression as the call of a function. */
 void sqlite_write_call(

@@ -1,4 +1,4 @@
-/* sqlite_function.c - our functions and aggregates as those of SQLite. See sqlite.h. */
+/* sqlite_function.c - registers our functions and aggregates with SQLite. See sqlite.h. */
 #include <math.h>
 #include <stdio.h>
 
@@ -153,8 +153,8 @@ static void finish(sqlite3_context *context)
 void sqlite_create_function(struct sqlite_site *site)
 {
     bool aggregates = site->kind == SITE_AGGREGATE;
-    /* SQLite can call a deterministic function once for several rows, but each row must be counted
-     * that is skipped. */
+    /* SQLite can call a deterministic function once for several rows, but every skipped row must be
+     * counted. */
     int flags = SQLITE_UTF8 | SQLITE_DIRECTONLY;
     flags |= site->kind == SITE_CONDITION || site->kind == SITE_CHECK ? 0 : SQLITE_DETERMINISTIC;
     /* If it fails, SQLite refuses the query, which calls the function. */

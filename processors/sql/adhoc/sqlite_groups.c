@@ -1,9 +1,9 @@
 /*
- * sqlite_groups.c - subqueries with groups, which the own engine computes before SQLite begins.
- * See sqlite.h.
+ * sqlite_groups.c - subqueries with groups, which scan.c computes before SQLite begins. See
+ * sqlite.h.
  *
- * The own engine reads a topic on several threads, and much faster than SQLite. The result must fit
- * into the memory of the query. Otherwise SQLite computes the subquery, too.
+ * scan.c reads a topic on several threads, and much faster than SQLite. The result must fit into
+ * the memory of the query. Otherwise SQLite computes the subquery, too.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -29,7 +29,7 @@ struct groups_table {
 
 struct groups_cursor {
     sqlite3_vtab_cursor base; /* must be the first member */
-    size_t at, next;          /* where the present row and the one after it begin */
+    size_t at, next;          /* where the current row and the one after it begin */
     struct sql_scratch scratch;
     struct sql_value *values;
 };
@@ -156,8 +156,7 @@ static bool keep_row(void *context, const struct sql_value *values)
     return !groups->full;
 }
 
-/* Run the subquery on the own engine. Returns 0, -E2BIG if it needs too much memory, or another
- * error. */
+/* Run the subquery with scan.c. Returns 0, -E2BIG if it needs too much memory, or another error. */
 static int run_groups(struct sqlite_groups *groups)
 {
     struct sql_run *outer = groups->query->run;

@@ -188,7 +188,7 @@ void sqlite_write_expr(struct sqlite_query *query, const struct sql_expr *expr)
     case EXPR_QUERY:
     case EXPR_EXISTS:
     case EXPR_IN_QUERY:
-    case EXPR_CAST: /* sqlite_needs_call */
+    case EXPR_CAST: /* written as a call: see sqlite_needs_call */
     default: write_subquery(query, expr);
     }
 }

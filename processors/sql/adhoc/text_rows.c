@@ -111,7 +111,7 @@ static void take_quote(struct text_rows *rows, size_t at)
     rows->in_quotes = !rows->in_quotes && opens;
 }
 
-/* Look for the end of the present row. Returns false if it is not in the text yet. */
+/* Look for the end of the current row. Returns false if it is not in the text yet. */
 static bool find_end(struct text_rows *rows)
 {
     const uint8_t *data = rows->text.data;

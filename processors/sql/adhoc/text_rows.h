@@ -17,7 +17,7 @@ enum {
 
 struct text_rows {
     int fd;
-    uint8_t delimiter; /* of cells, which can have quotes around line ends; 0: the rows have none */
+    uint8_t delimiter; /* of cells; a quoted cell can span lines. 0: no cells */
     struct out text;   /* what was read and converted */
     size_t at, looked; /* where the next row begins, and up to where its end was looked for */
     size_t row_at;     /* where the last row begins */

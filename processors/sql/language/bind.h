@@ -1,9 +1,9 @@
 /*
- * bind.h - finds out what the names in a query mean, and which types its expressions have.
+ * bind.h - binds a query: resolves its names, and finds the types of its expressions.
  *
  * It replaces `*` by columns, chooses the functions, converts values where types differ, and
- * refuses what has no meaning, with the place in the text. Afterwards the tree is complete and does
- * not change any more, so that several threads can use it.
+ * refuses what has no meaning, with the place in the text. Afterwards the tree does not change any
+ * more, so that several threads can use it.
  */
 #ifndef SQL_BIND_H
 #define SQL_BIND_H
@@ -30,16 +30,16 @@ struct sql_prepared {
     size_t count;
 };
 
-/* Complete a query. Returns 0, or -EINVAL after an error. In both cases, the caller frees
- * `prepared` with sql_release. */
+/* Bind a query. Returns 0, or -EINVAL after an error. In both cases, the caller frees `prepared`
+ * with sql_release. */
 int sql_bind(struct arena *arena, struct sql_query *query, const struct sql_names *names,
     struct sql_prepared *prepared, struct sql_error *error) MUST_CHECK;
 void sql_release(struct sql_prepared *prepared);
-/* Set sql_from.time of all streams in a complete query, for a continuous query. Returns 0, or
+/* Set sql_from.time of all streams in a bound query, for a continuous query. Returns 0, or
  * -EINVAL after an error. */
 int sql_bind_times(struct arena *arena, struct sql_query *query, const struct sql_names *names,
     struct sql_prepared *prepared, struct sql_error *error) MUST_CHECK;
-/* Return an expression of a complete query with groups in the form that reads the values of a
+/* Return an expression of a bound query with groups in the form that reads the values of a
  * group: see bind_group.c. */
 struct sql_expr *sql_regroup(struct arena *arena, const struct sql_query *query,
     struct sql_expr *expr, struct sql_error *error);
@@ -56,23 +56,23 @@ struct sql_binder {
     const struct sql_names *names;
     struct sql_prepared *prepared;
     struct sql_error *error;
-    struct sql_query *query;  /* the present one */
+    struct sql_query *query;  /* the current one */
     struct sql_from *visible; /* only the relations before this one are visible; NULL: all */
     uint32_t from_count;
     int depth;
     bool in_aggregate, no_aggregates;
 };
 
-/* Complete an expression. After an error, its type is NULL. */
+/* Bind an expression. After an error, its type is NULL. */
 void bind_expr(struct sql_binder *binder, struct sql_expr *expr);
 /* The same, and require a condition. `what` names it. */
 void bind_condition(struct sql_binder *binder, struct sql_expr *expr, const char *what);
-/* Return the expression, converted to a type. `expr` must be complete. */
+/* Return the expression, converted to a type. `expr` must be bound. */
 struct sql_expr *bind_cast(struct sql_binder *binder, struct sql_expr *expr, struct sql_type type);
 /* Widen the type of `common` so that `next` can have it, too. Begin with a zeroed expression.
  * Returns false if there is no such type. */
 bool bind_widen(struct sql_expr *common, const struct sql_expr *next);
-/* Choose the function of a call whose arguments are complete. */
+/* Choose the function of a call whose arguments are bound. */
 void bind_function(struct sql_binder *binder, struct sql_expr *expr);
 struct sql_type bind_array_of(struct sql_binder *binder, struct sql_type element);
 /* Find the column of a name: see bind_names.c. */
@@ -81,7 +81,7 @@ void bind_from(struct sql_binder *binder, struct sql_query *query);
 void bind_query(struct sql_binder *binder, struct sql_query *query, struct sql_query *parent);
 /* Set the outputs of a query with groups. */
 void bind_groups(struct sql_binder *binder, struct sql_query *query);
-/* Return whether two expressions are the same. Both must be complete. */
+/* Return whether two expressions are the same. Both must be bound. */
 bool sql_expr_equal(const struct sql_expr *a, const struct sql_expr *b);
 void bind_fail(struct sql_binder *binder, struct sql_place place, const char *format, ...)
     PRINTF_LIKE(3, 4);

@@ -1,4 +1,4 @@
-/* bind_expr.c - completes expressions. See bind.h. */
+/* bind_expr.c - binds expressions. See bind.h. */
 #include "processors/sql/language/bind.h"
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/words.h"
@@ -105,7 +105,7 @@ static void bind_aggregate(
     *SQL_APPEND(binder->arena, query->aggregates, query->aggregate_count) = expr;
 }
 
-/* Complete a function with OVER. SQLite computes it. */
+/* Bind a function with OVER. SQLite computes it. */
 static void bind_over(struct sql_binder *binder, struct sql_expr *expr)
 {
     static const struct {

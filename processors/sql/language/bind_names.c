@@ -1,4 +1,4 @@
-/* bind_names.c - finds the columns that names mean. See bind.h. */
+/* bind_names.c - resolves the names of columns. See bind.h. */
 #include <stdio.h>
 
 #include "processors/sql/language/bind.h"
@@ -9,9 +9,9 @@
 struct found {
     struct sql_from *from;
     uint32_t column;
-    size_t names; /* how many names the column takes */
+    size_t names; /* parts of the dotted name that name the column */
     int count;    /* of columns with this name */
-    bool exact;   /* also in the case of its letters */
+    bool exact;   /* the letter case matches, too */
 };
 
 static struct bytes relation_name(const struct sql_from *from)
@@ -19,7 +19,7 @@ static struct bytes relation_name(const struct sql_from *from)
     return from->alias.len ? from->alias : from->name;
 }
 
-/* Look for a column in a relation. A match in the case of all letters is better than others. */
+/* Look for a column in a relation. An exact match wins over one in another letter case. */
 static void search_relation(
     struct sql_from *from, struct bytes name, size_t names, struct found *found)
 {
@@ -108,8 +108,8 @@ static void bind_fields(struct sql_binder *binder, struct sql_expr *expr, size_t
     *expr = *whole;
 }
 
-/* Return a copy of an expression that is not complete, in which all columns are those of one
- * relation. Errors in it are shown at `place`, because it stands in another text. */
+/* Return a copy of an expression that is not bound, in which all columns are those of one relation.
+ * Errors in it are shown at `place`, because it stands in another text. */
 static struct sql_expr *copy_for(struct sql_binder *binder, const struct sql_expr *expr,
     struct sql_from *from, struct sql_place place)
 {

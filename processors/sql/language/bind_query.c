@@ -1,4 +1,4 @@
-/* bind_query.c - completes whole queries. See bind.h. */
+/* bind_query.c - binds whole queries. See bind.h. */
 #include "processors/sql/language/bind.h"
 
 #include <errno.h>
@@ -180,7 +180,7 @@ static void bind_group_list(struct sql_binder *binder, struct sql_query *query)
             "GROUP BY can have at most %d expressions", SQL_GROUPS_MAX);
     for (size_t i = 0; i < query->group_count && !*binder->error->text; i++) {
         struct sql_expr *expr = query->groups[i];
-        /* A column of a relation goes before a name of the SELECT list. */
+        /* A column of a relation takes precedence over a name of the SELECT list. */
         struct sql_expr *item =
             expr->kind == EXPR_COLUMN && has_column(query, expr)
                 ? NULL
@@ -240,7 +240,7 @@ static void bind_limit(struct sql_binder *binder, struct sql_expr *limit)
 
 /* ---- queries --------------------------------------------------------------------------------- */
 
-/* Find the types of a result that several queries make together. */
+/* Find the types of a result of UNION, INTERSECT or EXCEPT. */
 static void unify_columns(struct sql_binder *binder, struct sql_query *first)
 {
     for (size_t i = 0; i < first->column_count; i++) {

@@ -244,7 +244,7 @@ struct choice {
     const struct sql_expr *expr;
     const struct sql_function *best;
     int cost;
-    bool exists; /* a function of this name */
+    bool exists; /* a function has this name */
 };
 
 static void consider(void *context, const struct sql_function *function)

@@ -3,7 +3,7 @@
 
 #include "processors/sql/language/words.h"
 
-/* The queries around the present one, whose WITH has names of their own. */
+/* The queries around the current one, whose WITH has names of their own. */
 struct scope {
     const struct scope *outer;
     const struct sql_query *query;

@@ -1,4 +1,4 @@
-/* names.h - finds the relations that a statement names, before it is complete. */
+/* names.h - finds the relations that a statement names, before it is bound. */
 #ifndef SQL_NAMES_H
 #define SQL_NAMES_H
 

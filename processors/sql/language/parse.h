@@ -44,7 +44,7 @@ bool sql_tree_full(const struct arena *arena, struct sql_place place, struct sql
 
 /* Set the error at the next token. */
 void parse_fail(struct sql_parser *parser, const char *format, ...) PRINTF_LIKE(2, 3);
-/* Say that something else than the next token was expected. */
+/* Set the error that another token was expected. */
 void parse_expected(struct sql_parser *parser, const char *what);
 /* Return whether the next token, or the one after `ahead` further tokens, is this keyword. */
 bool parse_sees_word(const struct sql_parser *parser, size_t ahead, const char *word);
@@ -68,7 +68,7 @@ int64_t parse_interval(struct sql_parser *parser);
 /* Parse a text like '5 seconds' or '250ms'. Returns false if it is not valid. */
 bool sql_interval_text(struct bytes text, int64_t *ret_ms);
 struct sql_type parse_type(struct sql_parser *parser);
-/* Note that a part is inside of another one, and refuse too many levels. */
+/* Enter a level of nesting, and refuse more than SQL_DEPTH_MAX. */
 bool parse_enter(struct sql_parser *parser);
 
 struct sql_expr *parse_expr(struct sql_parser *parser);

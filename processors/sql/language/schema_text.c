@@ -18,7 +18,7 @@
 
 struct schema_writer {
     struct out *text;
-    uint32_t structs;    /* that were written: each needs a name */
+    uint32_t structs;    /* how many were written: each needs a unique name */
     struct bytes name;   /* the first one that schemas do not allow; null: none */
     struct bytes nested; /* the first column that Protobuf can't have; null: none */
 };

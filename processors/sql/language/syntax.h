@@ -1,5 +1,5 @@
 /*
- * syntax.h - the syntax tree of a statement, as parse.h makes it and bind.h completes it.
+ * syntax.h - the syntax tree of a statement, as parse.h makes it and bind.h annotates it.
  *
  * All nodes are in the arena of the statement, and their names point into its text.
  */
@@ -235,7 +235,7 @@ struct sql_statement {
     struct bytes new_name;
     struct sql_column_def *columns;
     size_t column_count;
-    uint32_t columns_end; /* the place of the parenthesis after the columns; 0: there is none */
+    uint32_t columns_end; /* the position of the parenthesis after the columns; 0: there is none */
     struct sql_property *properties;
     size_t property_count;
     struct bytes watermark; /* WATERMARK FOR this column */

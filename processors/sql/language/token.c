@@ -84,7 +84,7 @@ static bool follows(const struct lexer *lexer, const char *text)
            memcmp(lexer->text.data + lexer->at, text, len) == 0;
 }
 
-/* Return the length of the space at the present place: of a blank, a no-break space or a byte-order
+/* Return the length of the space at the current position: a blank, a no-break space or a byte-order
  * mark. */
 static size_t space_len(const struct lexer *lexer)
 {

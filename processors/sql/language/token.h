@@ -14,7 +14,7 @@
 
 enum { SQL_TEXT_MAX = 1 << 20, SQL_ERROR_SIZE = 400 };
 
-/* Why a statement is refused, and the place in its text. */
+/* Why a statement is refused, and where in its text. */
 struct sql_error {
     uint32_t at, end;          /* byte positions */
     char text[SQL_ERROR_SIZE]; /* "": no error */

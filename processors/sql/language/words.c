@@ -1,7 +1,7 @@
 /* words.c - see words.h. */
 #include "processors/sql/language/words.h"
 
-/* As few as the grammar permits, because columns have names like these. */
+/* The grammar reserves as few words as it can, because columns often have such names. */
 bool word_is_reserved(struct bytes word)
 {
     static const char *const reserved[] = { "all", "and", "as", "between", "by", "case", "cast",

@@ -1,10 +1,10 @@
 /*
- * accumulator.c - the accumulators of groups, which can get further aggregates. See task.h.
+ * accumulator.c - the stored accumulators of groups. See task.h.
  *
  * An accumulator is stored as
  *     u32 number of its aggregates | u32 0 | an accumulator of rows/aggregate.h
- * CREATE OR REPLACE can add aggregates to a query. Then the groups have accumulators that lack the
- * last ones. They get them, without values, when they are merged with a newer one or read.
+ * CREATE OR REPLACE can add aggregates to a query. Older accumulators then lack the last
+ * aggregates. Empty ones are appended when such an accumulator is read, or merged with a newer one.
  */
 #include "processors/sql/live/task.h"
 #include "protocol/base/mem.h"
@@ -34,7 +34,7 @@ static size_t count_of(const struct sql_aggregates *all, struct bytes accumulato
     return fits ? count : SIZE_MAX;
 }
 
-/* Append an accumulator with more aggregates than the given one has. Both are without heads. */
+/* Append a copy of an accumulator, extended by empty aggregates. Neither has its header. */
 static void grow(const struct sql_aggregates *all, struct bytes from, size_t count, size_t wanted,
     struct out *to)
 {
@@ -70,7 +70,7 @@ int live_merge(mr_acc *to, mr_buf other)
         pair[i] = bytes_of(pair[i].data + LIVE_ACC_HEAD, pair[i].len - LIVE_ACC_HEAD);
     if (counts[0] == counts[1]) {
         len = sql_accumulators_merge(&aggregates, to->p + LIVE_ACC_HEAD, pair[0].len, pair[1]);
-    } else { /* merge where there is room for the lists of both */
+    } else { /* merge in a buffer that can hold the lists of both */
         size_t shorter = counts[0] < counts[1] ? 0 : 1;
         grow(all, pair[shorter], counts[shorter], count, &grown);
         len = grown.len;

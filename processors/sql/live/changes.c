@@ -1,14 +1,13 @@
 /*
  * changes.c - processes the changes of tables, if all relations of a query are tables. See task.h.
  *
- * The rows of the result belong to those of the first table: each of these is combined with the
- * rows that it finds in the other tables. When a table changes, everything that the affected rows
- * of the first table have added to the result is computed again and removed (task->removes), and
- * then their new results are added.
+ * Each row of the first table is joined with the rows that it looks up in the other tables. When a
+ * table changes, the old results of the affected rows of the first table are computed again and
+ * retracted (task->removes). Then their new results are added.
  *
- * The rows ROW_LOOKUP say which rows of the first table need a row of another table:
+ * The rows ROW_LOOKUP are an index: which rows of the first table look up a key of another table.
  *     u32 index of the other table | u32 length of its key | its key | key in the first table
- * Such a row is there also if the other table has no row with this key yet.
+ * The index has the entry even if the other table has no row with this key yet.
  *
  * A row that does not fit is not in the result. It can't be a dead letter, because the engine would
  * undo all effects of its record, and so keep the old row in the result.
@@ -36,7 +35,7 @@ mr_buf live_change_look_up(struct live_task *task, size_t part)
     out_bytes(&lookup, change->first.p, change->first.n);
     live_row_put(task, &lookup, task->removes ? mr_bytes(NULL, 0) : mr_bytes("", 0));
     out_done(&lookup);
-    /* The store has the old row until the next record. */
+    /* The store keeps the old row until the next record arrives. */
     if (part == change->part && !task->removes && key.n == change->key.n &&
         memcmp(key.p, change->key.p, key.n) == 0)
         return change->value;
@@ -59,7 +58,7 @@ int live_change_keep(struct live_task *task)
 {
     struct live_change_row *row = &task->change.rows[!task->removes];
     if (task->query->plan.top.changes) {
-        if (!task->removes) /* the state has the old place */
+        if (!task->removes) /* the state has the old sort key */
             live_rank_row(task, 0, task->change.first, row);
         return task->frame.failed ? live_misfit(task, task->frame.error) : MR_OK;
     }
@@ -77,12 +76,12 @@ static bool same(const struct out *a, const struct out *b)
     return bytes_equal(bytes_of(a->data, a->len), bytes_of(b->data, b->len));
 }
 
-/* Write how the result row of a row of the first table has changed. */
+/* Emit the change of the result that one row of the first table has caused. */
 static void write_change(struct live_task *task)
 {
     const struct live_change_row *before = &task->change.rows[0], *after = &task->change.rows[1];
     if (task->query->plan.top.changes) {
-        live_rank_place(task, 0, task->change.first, after);
+        live_rank_move(task, 0, task->change.first, after);
         return;
     }
     bool moved = before->exists && after->exists && !same(&before->key, &after->key);
@@ -92,7 +91,7 @@ static void write_change(struct live_task *task)
         live_emit(task, &after->key, &after->value, INT64_MIN);
 }
 
-/* Add everything that a row of the first table gives to the result, or remove it. */
+/* Add the results of a row of the first table, or retract them. */
 static int apply(struct live_task *task, mr_buf value, bool removes)
 {
     struct sql_reader *reader = &task->readers[0];
@@ -122,8 +121,8 @@ static int replace(struct live_task *task, mr_buf key, mr_buf before, mr_buf aft
 
 /* ---- changes --------------------------------------------------------------------------------- */
 
-/* Find the rows of the first table that need the changed row of another table, as entries. They are
- * copied, because an effect ends the scan. */
+/* Find the rows of the first table that look up the changed row of another table. They are copied
+ * to a list of entries, because a write to the store ends the scan. */
 static void find_rows(struct live_task *task, struct out *ret)
 {
     struct out from = { 0 }, to = { 0 };

@@ -55,7 +55,7 @@ static void replace_all(struct sql_query *query, const struct sql_query *inner)
     }
 }
 
-/* Return a condition that needs both. */
+/* Combine two conditions with AND. */
 static struct sql_expr *both(
     struct sql_script *script, struct sql_expr *a, struct sql_expr *b, struct sql_error *error)
 {

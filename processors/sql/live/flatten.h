@@ -4,8 +4,8 @@
 
 #include "processors/sql/live/script.h"
 
-/* Replace the first relation of a complete query, if it is a query that only computes columns and
- * has conditions. Call it before others use the tree. */
+/* Inline the first relation of a bound query, if it is a subquery with only projections and
+ * filters. Call it before other threads use the tree. */
 void live_flatten(struct sql_script *script, struct sql_query *query, struct sql_error *error);
 
 #endif

@@ -2,9 +2,9 @@
  * groups.c - GROUP BY: adds rows to groups, and writes the groups that the engine reports. See
  * task.h.
  *
- * The rows ROW_SHOWN have the hash of each row that the result has, so that a group is written only
- * if its row has changed, and deleted only if it was written. Their keys are the start of the
- * window and the group.
+ * The rows ROW_SHOWN hold the hash of each emitted row, so that a group is written only if its row
+ * has changed, and deleted only if it was written. Their keys are the start of the window and the
+ * group.
  */
 #include <xxhash.h>
 
@@ -13,7 +13,7 @@
 
 /* ---- adding ---------------------------------------------------------------------------------- */
 
-/* Turn the accumulator of a row into one that removes this row from its group. */
+/* Turn the accumulator of a row into one that retracts this row from its group. */
 static void negate(const struct sql_aggregates *aggregates, uint8_t *accumulator)
 {
     for (size_t i = 0; i < aggregates->count; i++) {
@@ -58,7 +58,7 @@ int live_group_add(struct live_task *task)
         negate(&plan->aggregates, task->accumulator.data + LIVE_ACC_HEAD);
     int r = mr_win_merge(
         t, (uint16_t)query->group_store, live_buf(&task->key), live_buf(&task->accumulator));
-    if (plan->window && r != MR_ELATE) /* so that a late record counts as one */
+    if (plan->window && r != MR_ELATE) /* the engine must count late records */
         live_values_add(task);
     return MR_OK;
 }
@@ -90,8 +90,7 @@ bool live_read_group(struct live_task *task, const mr_window *window, const mr_r
     return true;
 }
 
-/* Return whether a group of a table's rows has none left. Without GROUP BY there is always one row.
- * */
+/* Return whether all rows of a group were retracted. Without GROUP BY the group always stays. */
 static bool is_empty(const struct live_task *task)
 {
     const struct live_plan *plan = &task->query->plan;
@@ -99,9 +98,9 @@ static bool is_empty(const struct live_task *task)
     return plan->retracts && plan->query->group_count && task->aggregates[rows].i <= 0;
 }
 
-/* Return whether the row in task->value must be written, because the result has another one or none
- * for its group or rank. `shows`: whether the result has this row. */
-static bool is_news(
+/* Return whether the row in task->value differs from the last one that was emitted for its group or
+ * rank. `shows`: whether the row belongs to the result. */
+static bool must_write(
     struct live_task *task, const mr_window *window, const mr_row *row, int64_t rank, bool shows)
 {
     mr_buf part = window->key.p ? window->key : row->key;
@@ -151,7 +150,7 @@ static int report_group(
     live_compute(task);
     if (!live_format(task, rank, !shows, &has_key))
         return live_misfit(task, task->frame.error);
-    if (!query->keeps_shown || is_news(task, window, row, rank, shows))
+    if (!query->keeps_shown || must_write(task, window, row, rank, shows))
         live_emit(task, has_key ? &task->key : NULL, shows ? &task->value : NULL, ts);
     return MR_OK;
 }

@@ -16,7 +16,7 @@ struct inserting {
     struct sql_error *error;
     struct sql_frame frame;
     size_t width;      /* values of a row */
-    uint32_t *targets; /* the column of each of them: a declared one, _key or _ts */
+    uint32_t *targets; /* the column for each value: a declared one, _key or _ts */
     struct sql_value *values;
     struct sql_encoder *encoder;
     struct out key, value;
@@ -88,7 +88,7 @@ static bool compute(struct inserting *inserting, const struct sql_expr *expr, ui
     return !frame->failed || refuse(inserting, expr->place, frame->error);
 }
 
-/* Write the key of the present row. Returns false after an error. */
+/* Write the key of the current row. Returns false after an error. */
 static bool write_key(struct inserting *inserting, struct sql_place place, struct bytes *ret)
 {
     const struct sql_relation *relation = inserting->relation;

@@ -1,11 +1,11 @@
 /*
  * join_streams.c - joins two streams by equal values and near times. See task.h.
  *
- * Each stream has a store with its records of the last time. The key of a row is
+ * Each stream has a store with its recent records. The key of a row is
  *     the values that must be equal | its time | partition | offset
- * so that a scan finds the near ones. Its value is a byte that says whether a partner was found,
- * and the columns that the query uses. For outer joins, a timer runs when no partner can come any
- * more.
+ * so that a range scan finds the records that are near in time. Its value is a byte that says
+ * whether a partner was found, and the columns that the query uses. For outer joins, a timer runs
+ * when no partner can come any more.
  */
 #include "processors/sql/live/task.h"
 #include "processors/sql/rows/writer.h"
@@ -13,7 +13,7 @@
 
 enum { POSITION_SIZE = 8 + 4 + 8, LONE = 0, MATCHED = 1 };
 
-/* Return whether rows of this stream are in the result without a partner, too. */
+/* Return whether this stream is an outer side: its rows are emitted even without a partner. */
 static bool is_outer(const struct live_query *query, size_t part)
 {
     enum sql_join join = query->parts[query->stream_part].from->join;
@@ -33,7 +33,7 @@ static bool write_values(struct live_task *task, size_t part, struct out *key)
     return complete;
 }
 
-/* Append the present row of a stream, as one without a partner. */
+/* Append the current row of a stream, marked as having no partner. */
 static void write_row(const struct live_task *task, size_t part, struct out *row)
 {
     const struct sql_reader *reader = &task->readers[part];
@@ -69,7 +69,7 @@ static int64_t row_time(mr_buf key)
     return (int64_t)be_get64(key.p + key.n - POSITION_SIZE);
 }
 
-/* Return whether a row was written without a partner because none could come any more. */
+/* Return whether the window of a row has closed, so that it was emitted without a partner. */
 static bool is_over(const struct live_task *task, size_t part, int64_t time)
 {
     const struct live_query *query = task->query;
@@ -77,7 +77,7 @@ static bool is_over(const struct live_task *task, size_t part, int64_t time)
     return is_outer(query, part) && last < task->task->h->watermark(task->task);
 }
 
-/* The rows of the other stream that were found, copied: an effect ends the scan. */
+/* Copies of the matching rows of the other stream: a write to the store would end the scan. */
 struct partners {
     struct partner {
         struct out key, value;
@@ -111,7 +111,7 @@ static void find_partners(struct live_task *task, size_t other, struct partners 
     out_done(&to);
 }
 
-/* Combine the present row with one of the other stream. *ret_matched: ON is true for both. */
+/* Combine the current row with one of the other stream. *ret_matched: ON is true for both. */
 static int join_partner(
     struct live_task *task, size_t other, const struct partner *partner, bool *ret_matched)
 {
@@ -132,8 +132,7 @@ static int join_partner(
     return live_join(task, 1);
 }
 
-/* Return whether WHERE leaves out all rows with the present record, so that it needs no place in
- * the state. */
+/* Return whether WHERE rejects every row with the current record, so that it need not be stored. */
 static bool is_filtered(struct live_task *task, size_t part)
 {
     const struct live_part *own = &task->query->parts[part];

@@ -14,7 +14,7 @@
 enum {
     QUERIES_MAX = 64,
     STORES_MAX = 16, /* of a processor */
-    INPUTS_MAX = 12, /* each can need a store, and there are three others */
+    INPUTS_MAX = 12, /* each can need a store, and the query needs three more */
 };
 
 struct sql_module {
@@ -92,19 +92,19 @@ static bool add_input(struct maker *maker, size_t index)
         headers |= from->used[i] && relation->definitions[i].header.data;
     input->flags = (part->event_time ? MR_IN_EVENT_TIME : 0) | (headers ? MR_IN_HEADERS : 0) |
                    (query->plan.retracts ? MR_IN_CHANGES : 0);
-    if (table) { /* the name of the topic could be that of another store */
+    if (table) { /* the topic's name could collide with that of a store */
         char name[32];
         (void)snprintf(name, sizeof(name), "table-%zu", maker->input_count);
         part->store = add_store(maker, MR_STORE_KV, text_of(maker->arena, bytes_text(name)), 0);
         input->store = (uint16_t)part->store;
-        if (!query->plan.retracts) /* the rows that it has at the start count for all records */
+        if (!query->plan.retracts) /* load the table before the first record is joined */
             input->flags |= MR_IN_FIRST;
     } else if (joined) {
         part->store = add_store(maker, MR_STORE_KV, index ? "second" : "first",
             query->before_ms + query->after_ms + query->join_grace_ms + 2);
     }
     part->input = (int)same;
-    if (same < maker->input_count) { /* each record is one of both streams */
+    if (same < maker->input_count) { /* a self-join: each record belongs to both streams */
         maker->inputs[same]->flags |= input->flags;
         query->parts[0].event_time |= part->event_time; /* it sets the time for both */
         return true;
@@ -259,7 +259,7 @@ static int make_module(struct sql_module *module, struct bytes text, struct sql_
             error, 0, 0, "the script must have 1 to %d queries: CREATE ... AS SELECT", QUERIES_MAX);
     for (size_t i = 0; i < module->script.query_count && !*error->text; i++) {
         module->processors[i] = make_processor(&module->script, module->script.queries[i], error);
-        if (*error->text) { /* its places count from the start of the query */
+        if (*error->text) { /* its position is relative to the query */
             error->at += module->script.places[i];
             error->end += module->script.places[i];
         }

@@ -12,8 +12,8 @@
 struct sql_module;
 struct sql_error;
 
-/* A setting that all of its processors have: the script, if the broker has loaded the module as
- * "builtin:sql". So the registration of the processor is complete without a file. */
+/* The setting that holds the script if the broker loads the module as "builtin:sql". With it, the
+ * processor can be loaded again without a file. */
 #define SQL_MODULE_KEY "sql"
 
 /* Read a script, and declare a processor for each of its queries. *ret_module is valid until

@@ -49,7 +49,7 @@ static bool has_column(const struct live_part *part, size_t column)
     return false;
 }
 
-/* A table is looked up by its whole key. */
+/* Check that ON gives the whole key of a table. */
 static bool check_table(const struct live_part *part, struct sql_error *error)
 {
     const struct sql_from *from = part->from;
@@ -73,7 +73,7 @@ static bool uses_others(const struct sql_expr *expr, const struct sql_from *from
     return found;
 }
 
-/* Find the conditions on a relation alone. */
+/* Find the conditions that use only one relation. */
 static void find_filters(struct arena *arena, struct live_part *part, struct sql_expr *where)
 {
     if (where->kind == EXPR_CALL && bytes_equal_text(where->names[0], "and")) {
@@ -123,7 +123,7 @@ bool live_parts_make(struct arena *arena, struct live_query *query, struct sql_e
         if (!from->relation)
             continue;
         bool stream = from->relation->kind == RELATION_STREAM;
-        /* Windows with an offset need times that are moved by it. */
+        /* For windows with an offset, the query shifts the event time by it. */
         part->event_time = stream && (from->relation->time_column !=
                                              sql_pseudo_column(from->relation, PSEUDO_TS) ||
                                          query->plan.offset_ms);

@@ -4,8 +4,8 @@
 
 #include "processors/sql/live/task.h"
 
-/* Set the parts of a query whose plan is made. Returns false, with an error, if the engine can't
- * join the relations. */
+/* Fill query->parts from its plan. Returns false, with an error, if the engine can't join the
+ * relations. */
 bool live_parts_make(struct arena *arena, struct live_query *query, struct sql_error *error);
 
 #endif

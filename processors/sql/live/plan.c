@@ -157,7 +157,7 @@ static bool plan_window(struct planner *planner)
     return true;
 }
 
-/* The engine makes a session of the records of one group. */
+/* Check that the partition of a session is the group: the engine makes sessions per group. */
 static bool check_session(struct planner *planner)
 {
     const struct live_plan *plan = planner->plan;
@@ -198,7 +198,8 @@ static bool plan_groups(struct planner *planner)
     return check_session(planner) && live_values_plan(planner->arena, plan, planner->error);
 }
 
-/* Return whether the window store can choose the rows: the count, and then the key, decide. */
+/* Return whether the window store can compute the top N itself: rows are ordered by the count, then
+ * by the key. */
 static bool top_by_engine(const struct live_plan *plan)
 {
     const struct live_top *top = &plan->top;
@@ -303,7 +304,7 @@ static void plan_keys(struct planner *planner)
         add_key(planner, query->partition[i], query->partition[i]);
     if (plan->retracts && plan->sink == SINK_ROWS)
         keep_primary_key(planner);
-    /* Of the columns of a window, one is enough: window_start if it is there. */
+    /* The key needs only one column of the window, preferably window_start. */
     size_t window_group = query->group_count;
     for (size_t i = query->group_count; i > 0 && plan->window; i--) {
         bool starts = live_is_window_column(plan, query->groups[i - 1]) &&
@@ -353,7 +354,7 @@ static bool plan_order(struct planner *planner)
 
 /* ---- the whole ------------------------------------------------------------------------------- */
 
-/* The engine keeps only the newest value of each key of a table. */
+/* Check how the query uses a table, of which the engine keeps only the newest value per key. */
 static bool check_table(struct planner *planner, const struct sql_from *from)
 {
     const struct sql_relation *relation = from->relation;
@@ -371,7 +372,7 @@ static bool check_table(struct planner *planner, const struct sql_from *from)
                         "can't use their headers, _ts, _partition and _offset");
 }
 
-/* A query whose rows come from tables. */
+/* Check a query whose rows come from tables. */
 static bool check_changes(struct planner *planner)
 {
     const struct live_plan *plan = planner->plan;
@@ -389,7 +390,7 @@ static bool check_changes(struct planner *planner)
     return true;
 }
 
-/* Check the relations. The first one brings the records. */
+/* Check the relations. The records of the first one drive the query. */
 static bool check_relations(struct planner *planner)
 {
     struct live_plan *plan = planner->plan;

@@ -2,9 +2,9 @@
  * plan.h - how a continuous query runs on the engine's operators.
  *
  * The first relation is a stream or a table, whose records come in one after the other. Each of
- * them is combined with the rows of the other relations (UNNEST, tables, another stream). What
- * WHERE leaves is written at once (SINK_ROWS), goes into groups, which the engine keeps in a window
- * store (SINK_GROUPS), or into lists of the best rows (SINK_TOP, for ROW_NUMBER() ... <= n).
+ * them is combined with the rows of the other relations (UNNEST, tables, another stream). A row
+ * that passes WHERE is written at once (SINK_ROWS), goes into groups, which the engine keeps in a
+ * window store (SINK_GROUPS), or into top-N lists (SINK_TOP, for ROW_NUMBER() ... <= n).
  *
  * A query with ROW_NUMBER is an outer SELECT over an inner one:
  *     SELECT ... FROM (SELECT ..., ROW_NUMBER() OVER (PARTITION BY p ORDER BY o) AS rn FROM ...)
@@ -31,7 +31,7 @@ struct live_top {
     bool by_engine; /* the window store itself reports the greatest counts only */
 };
 
-/* The rows that a store has for the values of an aggregate: see values.c. */
+/* Which values of an aggregate are stored outside of its accumulator: see values.c. */
 enum live_keep {
     KEEP_NOTHING,  /* the accumulator of the group has everything */
     KEEP_DISTINCT, /* a row for each value, so that it counts only once */
@@ -47,9 +47,9 @@ struct live_plan {
     bool counts_rows;     /* there is no other aggregate than COUNT(*): the engine counts */
     enum live_keep *keep; /* for each aggregate */
     const struct sql_aggregate *kept; /* the aggregates, as they are computed from values */
-    bool keeps_values;                /* one of them needs it */
-    /* The rows come from tables. A change removes the results of the old row. Then the accumulator
-     * has the number of rows after the aggregates, unless the engine counts them. */
+    bool keeps_values;                /* an aggregate has stored values */
+    /* The rows come from tables, so a change retracts the results of the old row. The accumulator
+     * then ends with a count of rows, unless the engine counts them. */
     bool retracts;
     bool appends; /* rows of the result never change */
     struct live_top top;
@@ -58,7 +58,7 @@ struct live_plan {
     enum sql_emit emit;
     int64_t grace_ms, offset_ms;
 
-    /* The groups that are not the window, whose values are the key in the store. */
+    /* The GROUP BY expressions other than window columns. Their values are the key in the store. */
     size_t *key_groups;
     size_t key_group_count;
 
@@ -67,11 +67,11 @@ struct live_plan {
     struct sql_expr **keys;
     struct sql_column *key_columns;
     size_t key_count;
-    bool *is_key;      /* of the output columns */
+    bool *is_key;      /* for each output column */
     bool key_selected; /* all parts of the key are output columns */
 };
 
-/* Plan a complete query. Returns false, with an error, if the engine can't run it. */
+/* Plan a bound query. Returns false, with an error, if the engine can't run it. */
 bool live_plan_make(struct arena *arena, const struct sql_statement *statement,
     struct live_plan *ret, struct sql_error *error);
 

@@ -1,12 +1,12 @@
 /*
  * ranks.c - ROW_NUMBER() over rows that can change: those of tables, and groups. See task.h.
  *
- * A row can leave the first n rows of its partition, and then another one follows. So the state has
- * all rows, in the order of their ranks. The key of a row ROW_RANKED is
+ * A row can drop out of the first n rows of its partition, and then another one moves up. So the
+ * state has all rows, in the order of their ranks. The key of a row ROW_RANKED is
  *     i64 start of the window | u32 length of the partition | its values without the window
  *     | the values of ORDER BY | the name of the row
  * and its value is an entry of top.c with the row only. The name is the key of the table's row, or
- * of the group. A row ROW_PLACED has the key of ROW_RANKED for each window and name. When a window
+ * of the group. A row ROW_SORT_KEY maps a window and a name to the key of ROW_RANKED. When a window
  * has closed, a timer deletes its rows, some at a time.
  *
  * After rows have changed, the first n rows of their partitions are compared with the result. A row
@@ -16,7 +16,7 @@
 #include "processors/sql/rows/writer.h"
 
 enum {
-    PLACE_HEAD = 1 + 8 + 4, /* of the key of ROW_RANKED, before the partition */
+    KEY_PREFIX = 1 + 8 + 4, /* of the key of ROW_RANKED, before the partition */
     CLEAN_MAX = 200,        /* rows that one timer deletes */
 };
 
@@ -39,7 +39,7 @@ void live_rank_row(struct live_task *task, int64_t start, mr_buf name, struct li
             sql_run(plan->query->grouped ? plan->keys[i] : plan->top.partition[i], &task->frame);
         sql_write_sortable(&ret->key, &value, 1);
     }
-    be_put32(ret->key.data + PLACE_HEAD - 4, (uint32_t)(ret->key.len - PLACE_HEAD));
+    be_put32(ret->key.data + KEY_PREFIX - 4, (uint32_t)(ret->key.len - KEY_PREFIX));
     for (size_t i = 0; i < plan->top.order_count; i++)
         sql_write_order(
             &ret->key, &plan->top.order[i], sql_run(plan->top.order_values[i], &task->frame));
@@ -52,7 +52,7 @@ void live_rank_row(struct live_task *task, int64_t start, mr_buf name, struct li
 /* Note that the rows of a partition have changed. `key` is that of one of them. */
 static void touch(struct live_task *task, struct bytes key)
 {
-    struct bytes partition = bytes_of(key.data + PLACE_HEAD, be_get32(key.data + PLACE_HEAD - 4)),
+    struct bytes partition = bytes_of(key.data + KEY_PREFIX, be_get32(key.data + KEY_PREFIX - 4)),
                  other;
     struct sql_entries touched = sql_entries_in(&task->touched);
     while (task->touched.len && sql_next_entry(&touched, &other)) {
@@ -62,13 +62,13 @@ static void touch(struct live_task *task, struct bytes key)
     sql_put_entry(&task->touched, partition);
 }
 
-void live_rank_place(
+void live_rank_move(
     struct live_task *task, int64_t start, mr_buf name, const struct live_change_row *row)
 {
-    struct out placed = { 0 }, old = { 0 };
-    begin_key(&placed, ROW_PLACED, start);
-    out_bytes(&placed, name.p, name.n);
-    mr_buf before = live_row_get(task, &placed);
+    struct out pointer = { 0 }, old = { 0 };
+    begin_key(&pointer, ROW_SORT_KEY, start);
+    out_bytes(&pointer, name.p, name.n);
+    mr_buf before = live_row_get(task, &pointer);
     out_bytes(&old, before.p ? before.p : "", before.n);
     struct bytes key = bytes_of(row->key.data, row->exists ? row->key.len : 0);
     bool stays = bytes_equal(key, bytes_of(old.data, old.len));
@@ -77,12 +77,12 @@ void live_rank_place(
         touch(task, bytes_of(old.data, old.len));
     }
     if (!stays)
-        live_row_put(task, &placed, key.len ? live_buf(&row->key) : mr_bytes(NULL, 0));
+        live_row_put(task, &pointer, key.len ? live_buf(&row->key) : mr_bytes(NULL, 0));
     if (key.len) {
         live_row_put(task, &row->key, live_buf(&row->value));
         touch(task, key);
     }
-    out_done(&placed);
+    out_done(&pointer);
     out_done(&old);
 }
 
@@ -147,7 +147,7 @@ int live_rank_groups(struct live_task *task, const mr_window *window, mr_rows *r
         if (verdict == MR_OK && task->frame.failed)
             verdict = live_misfit(task, task->frame.error);
         if (verdict == MR_OK)
-            live_rank_place(task, start, row->key, ranked);
+            live_rank_move(task, start, row->key, ranked);
     }
     if (verdict == MR_OK)
         verdict = live_rank_report(task, window);
@@ -159,7 +159,7 @@ int live_rank_groups(struct live_task *task, const mr_window *window, mr_rows *r
 
 int live_rank_clean(struct live_task *task, const mr_timer *timer)
 {
-    static const enum live_row kinds[] = { ROW_SHOWN, ROW_RANKED, ROW_PLACED };
+    static const enum live_row kinds[] = { ROW_SHOWN, ROW_RANKED, ROW_SORT_KEY };
     struct out from = { 0 }, to = { 0 }, found = { 0 }, key = { 0 };
     struct bytes entry;
     size_t count = 0;

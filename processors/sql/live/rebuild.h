@@ -5,8 +5,7 @@
 #include "processors/sql/live/script.h"
 
 /* Append the last query of a valid script, which is a CREATE ... AS SELECT, with another name, and
- * with another topic if it names one; and the statement that lets it take the place of the running
- * query. */
+ * with another topic if it names one; and the statement that lets it replace the running query. */
 void live_rebuild_write(struct out *out, const struct sql_script *script);
 
 #endif

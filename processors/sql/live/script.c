@@ -123,7 +123,7 @@ int sql_script_read(struct sql_script *script, struct bytes text, struct sql_err
             add_statement(script, statement, error);
         if (script->query_count > queries)
             *SQL_APPEND(&script->arena, script->places, queries) = (uint32_t)at;
-        if (*error->text) { /* the places of its parts count from its start */
+        if (*error->text) { /* its position is relative to the statement */
             error->at += (uint32_t)at;
             error->end += (uint32_t)at;
         } else if (count == SQL_SCRIPT_STATEMENTS_MAX) {

@@ -1,6 +1,6 @@
 /*
- * script.h - a text with several statements, which is complete in itself: it declares everything
- * that its queries read.
+ * script.h - a self-contained text of several statements: it declares everything that its queries
+ * read.
  *
  * The broker makes such a script of each continuous query and the declarations that it needs.
  * People can write one, too: `millrace process load FILE.sql` runs its queries.
@@ -19,7 +19,7 @@ struct sql_script {
     size_t relation_count;
     struct sql_statement **queries; /* CREATE ... AS SELECT, and INSERT INTO ... SELECT */
     size_t query_count;
-    uint32_t *places; /* of each query: where it begins in `text` */
+    uint32_t *places; /* where each query begins in `text` */
     struct sql_prepared prepared;
 };
 
@@ -31,10 +31,10 @@ void sql_script_done(struct sql_script *script);
 /* Find a relation that the script declares, or NULL. */
 const struct sql_relation *sql_script_find(const struct sql_script *script, struct bytes name);
 
-/* Return what finds the relations of the script, and the lists of the broker. */
+/* Return the name resolver for the script's relations and the system.* lists. */
 struct sql_names sql_script_names(struct sql_script *script);
 
-/* Append the declaration of the stream or table that a query writes. The query must be complete.
+/* Append the declaration of the stream or table that a query writes. The query must be bound.
  * Returns false, with an error, if its columns can't be those of a stream or a table. */
 bool sql_output_write(
     struct out *out, const struct sql_statement *statement, struct sql_error *error);

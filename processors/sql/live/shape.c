@@ -5,7 +5,7 @@
 
 #include "processors/sql/language/parse.h"
 
-/* The last lines. */
+/* The name of the last lines of a shape. */
 #define AGGREGATES "the aggregates"
 
 /* ---- expressions ----------------------------------------------------------------------------- */
@@ -44,7 +44,7 @@ static void write_constant(struct out *out, struct sql_value value)
     }
 }
 
-/* Write everything about an expression that decides about its value. */
+/* Write everything about an expression that determines its value. */
 static void write_expr(struct out *out, const struct sql_expr *expr)
 {
     sql_type_write(out, expr->type);
@@ -68,7 +68,8 @@ static void write_expr(struct out *out, const struct sql_expr *expr)
 
 /* ---- parts of the query ---------------------------------------------------------------------- */
 
-/* Write the relations. Conditions belong to the state only if it has rows that fulfil them. */
+/* Write the relations. Conditions are part of the shape only if the state holds rows that have
+ * passed them. */
 static void write_relations(struct out *out, const struct live_query *query)
 {
     bool conditions = query->stream_part || query->plan.retracts;
@@ -163,7 +164,7 @@ void live_shape_write(struct out *out, const struct live_query *query)
         write_expr(out, plan->query->aggregates[i]);
         out_text(out, "\n");
     }
-    /* What is removed from a group of a table's rows must have been added before. */
+    /* Only what was added to a group can be retracted from it. */
     if (plan->retracts || !plan->query->aggregate_count)
         out_text(out, AGGREGATES "\tend\n");
 }

@@ -158,7 +158,7 @@ static bool writes_table(const struct live_query *query)
     return query->output && query->output->kind == RELATION_TABLE;
 }
 
-/* Keep the key of the present record, or that of the row of the first table. */
+/* Keep the key of the current record, or that of the row of the first table. */
 static bool copy_key(struct live_task *task)
 {
     const mr_rec *r = task->current;
@@ -220,7 +220,7 @@ void live_emit(struct live_task *task, const struct out *key, const struct out *
     if (value && !task->null_value)
         out.value = live_buf(value);
     out.flags = ts == INT64_MIN ? 0 : MR_OUT_TS;
-    (void)task->task->h->emit(task->task, &out); /* an effect that fails is sticky */
+    (void)task->task->h->emit(task->task, &out); /* the engine remembers a failure */
 }
 
 int live_write(struct live_task *task, int64_t rank, bool deletes, int64_t ts)
@@ -228,7 +228,7 @@ int live_write(struct live_task *task, int64_t rank, bool deletes, int64_t ts)
     bool has_key;
     if (!live_format(task, rank, deletes, &has_key)) {
         int verdict = live_misfit(task, task->frame.error);
-        /* If the record stays, the result must not keep the old row. */
+        /* If the record is only skipped, the old row must still be deleted from the result. */
         return verdict != MR_OK || deletes ? verdict : live_write(task, rank, true, ts);
     }
     live_emit(task, has_key ? &task->key : NULL, deletes ? NULL : &task->value, ts);

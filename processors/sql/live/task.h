@@ -21,14 +21,14 @@ enum {
 /* The rows of the store `state`. The first byte of their keys is their kind. */
 enum live_row {
     ROW_SHAPE,    /* which query has written the state: see shape.c */
-    ROW_SHOWN,    /* rows that the result has: see groups.c and top.c */
+    ROW_SHOWN,    /* hashes of emitted rows: see groups.c and top.c */
     ROW_LIST,     /* lists of groups: see top.c */
     ROW_VALUE,    /* see values.c */
     ROW_SEEN,     /* see values.c */
     ROW_DISTINCT, /* see values.c */
     ROW_LOOKUP,   /* see changes.c */
     ROW_RANKED,   /* see ranks.c */
-    ROW_PLACED,   /* see ranks.c */
+    ROW_SORT_KEY, /* see ranks.c */
 };
 
 /* A relation of the query. */
@@ -36,8 +36,8 @@ struct live_part {
     const struct sql_from *from;
     int input; /* index of its input; -1: it has none */
     int store; /* a table: its rows. A stream that is joined: its records, see join.c */
-    /* The conditions column = value that ON has, as pairs: the value for the columns of this
-     * relation is computed from the relations before it. */
+    /* The conditions column = value that ON has, as pairs: `own` uses this relation, and `others`
+     * the relations before it. */
     struct sql_expr **own, **others;
     size_t equal_count;
     struct sql_expr *rest; /* the other conditions of ON; or NULL */
@@ -83,20 +83,20 @@ struct live_task {
     struct sql_frame frame;
     struct sql_reader readers[LIVE_PARTS_MAX]; /* of the parts that are relations */
     struct sql_value unnested[LIVE_PARTS_MAX][2];
-    struct sql_value record[3]; /* time, partition and offset of the present record */
-    int64_t time;               /* of the present record */
-    int64_t newest;             /* the greatest time that this instance has seen; 0: none */
+    struct sql_value record[3]; /* time, partition and offset of the current record */
+    int64_t time;               /* of the current record */
+    int64_t newest;             /* the greatest time that this task has seen; 0: none */
     int64_t row_ts;             /* of the joined row; INT64_MIN: that of the record */
     const mr_rec *current;
     struct live_change change;
     struct out touched; /* see ranks.c */
-    bool checked;       /* the state belongs to this query */
+    bool checked;       /* the state is known to belong to this query */
     bool changing;      /* a change of a table is being processed */
-    bool removes;       /* the present row is removed from the result, not added */
+    bool removes;       /* the current row is retracted, not added */
     struct sql_value *groups, *aggregates, *results, *outer_results;
     struct sql_encoder *encoder;
     struct out key, value, accumulator;
-    bool null_value; /* in place of `value` */
+    bool null_value; /* emit null instead of `value` */
 };
 
 /* The callbacks. The first value of task->self is the struct live_query. */
@@ -110,7 +110,8 @@ int live_migrate(mr_task *t, uint16_t store, const mr_store_decl *old, mr_rows *
 
 /* ---- for the files of this folder ------------------------------------------------------------ */
 
-/* Check once that the state belongs to this query, and if `keeps` is set, note that it does. */
+/* Check once that the state belongs to this query, and with `keeps` store the shape of the
+ * query. */
 int live_check_state(struct live_task *task, bool keeps);
 /* Return the next row of a window. At the end, or if the state belongs to another query, return
  * NULL and set the verdict. */
@@ -125,12 +126,12 @@ int live_misfit(struct live_task *task, const char *reason);
  * engine tries the record again later. Reading may wait for it, because no event loop runs on this
  * thread. */
 int live_unread(struct live_task *task, const struct sql_reader *reader);
-/* Combine the present row with the relations from `part` on, and pass each result to live_sink. */
+/* Combine the current row with the relations from `part` on, and pass each result to live_sink. */
 int live_join(struct live_task *task, size_t part);
 /* Return the time of a row that the engine reports: the end of its window, or without windows the
  * time of the newest record. INT64_MIN: the current time. */
 int64_t live_result_time(const struct live_task *task, const mr_window *window);
-/* Add the row of the frame to the result, if WHERE leaves it. */
+/* Add the row of the frame to the result, if it passes WHERE. */
 int live_sink(struct live_task *task);
 /* Compute the result row of the frame. */
 void live_compute(struct live_task *task);
@@ -142,7 +143,7 @@ void live_emit(struct live_task *task, const struct out *key, const struct out *
 /* Write the result row. `rank` is that of ROW_NUMBER, or 0. `deletes`: write a null value, because
  * the row is no longer part of the result. `ts`: its time, or INT64_MIN for the current one. */
 int live_write(struct live_task *task, int64_t rank, bool deletes, int64_t ts);
-/* Read a group from a row of the window store, and find out whether the result has it. */
+/* Read a group from a row of the window store, and find out whether it belongs to the result. */
 int live_group_shows(
     struct live_task *task, const mr_window *window, const mr_row *row, bool *ret_shows);
 /* Set the values of a group from a row of the window store. Returns false if the row is damaged. */
@@ -158,36 +159,36 @@ void live_values_read(struct live_task *task, const mr_window *window, struct by
 int live_values_report(struct live_task *task, const mr_window *window, mr_rows *rows);
 /* Changes of tables: see changes.c. Process a record of a table. */
 int live_change(struct live_task *task, const mr_rec *r, size_t part);
-/* Keep the result row, until it is known whether it has changed. */
+/* Buffer the result row until it is known whether it has changed. */
 int live_change_keep(struct live_task *task);
 /* Leave out a row that does not fit. Returns MR_OK. */
 int live_change_misfit(struct live_task *task, const char *reason);
-/* Return the row of a table with the key task->key, and note that the present row needs it. */
+/* Return the row of a table with the key task->key, and record the look-up in ROW_LOOKUP. */
 mr_buf live_change_look_up(struct live_task *task, size_t part);
 /* ROW_NUMBER: see top.c. Add a row of SINK_TOP to its list, and report lists that have changed. */
 int live_top_add(struct live_task *task);
 int live_top_report(struct live_task *task, const mr_window *window, mr_rows *rows);
 int live_top_merge(mr_acc *to, mr_buf other) MR_CB;
 /* Append the entry of the row in task->results. `position`: the time, partition and offset of its
- * record; NULL: the entry has only the row, because its place is known otherwise. */
+ * record; NULL: the entry has only the row, because its key has the order. */
 void live_top_entry(struct live_task *task, const struct sql_value position[3], struct out *to);
-/* Write the ranks of a list whose rows are others than before. */
+/* Emit the ranks of a list whose rows have changed. */
 int live_top_list(struct live_task *task, const mr_window *window, const mr_row *row);
-/* ROW_NUMBER over rows that change: see ranks.c. Compute the place of the row in task->results.
+/* ROW_NUMBER over rows that change: see ranks.c. Compute the sort key of the row in task->results.
  * `start`: that of its window, or 0. */
 void live_rank_row(struct live_task *task, int64_t start, mr_buf name, struct live_change_row *ret);
-/* Move a row to this place, or remove it. */
-void live_rank_place(
+/* Store a row under its new sort key, or remove it. */
+void live_rank_move(
     struct live_task *task, int64_t start, mr_buf name, const struct live_change_row *row);
-/* Write the ranks of a window that have got other rows. NULL: there are no windows. */
+/* Emit the ranks of a window whose rows have changed. NULL: there are no windows. */
 int live_rank_report(struct live_task *task, const mr_window *window);
 /* Delete rows of a window that has closed. */
 int live_rank_clean(struct live_task *task, const mr_timer *timer);
 int live_rank_groups(struct live_task *task, const mr_window *window, mr_rows *rows);
-/* Choose the first rows among groups that are reported once. */
+/* Compute the top N of groups that are reported once, by EMIT FINAL. */
 int live_top_choose(struct live_task *task, const mr_window *window, mr_rows *rows);
-/* Keep the record of a stream for later records of the other one, and combine it with those that
- * are there. `part` is the stream of the record. */
+/* Store the record of a stream, and join it with the stored records of the other one. `part` is the
+ * stream of the record. */
 int live_join_streams(struct live_task *task, size_t part);
 
 /* Return whether the last row of a window was taken. `count`: rows->n when the call began. The

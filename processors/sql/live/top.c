@@ -6,8 +6,8 @@
  * so equal rows are in the order of their records.
  *
  * If the rows are those of a stream, the lists are accumulators of a window store, and the engine
- * reports the lists that have changed before each commit. Only the ranks whose rows are others than
- * before are written. For that, the rows ROW_SHOWN have the hashes of the rows that were written.
+ * reports the lists that have changed before each commit. Only the ranks whose rows have changed
+ * are written. For that, the rows ROW_SHOWN have the hashes of the rows that were written.
  *
  * If the rows are groups (EMIT FINAL), the lists of a window are in rows ROW_LIST until the engine
  * has reported all of its groups.
@@ -86,7 +86,7 @@ static void insert(mr_acc *to, mr_buf list, struct bytes entry, size_t limit)
             found = true;
         }
         if (++count == limit)
-            kept = start; /* the last entry has no more room */
+            kept = start; /* the last entry drops out */
     }
     if (count == limit && !found)
         return;
@@ -206,7 +206,7 @@ int live_top_report(struct live_task *task, const mr_window *window, mr_rows *ro
 
 /* ---- groups ---------------------------------------------------------------------------------- */
 
-/* Add the present group to the list of its partition. */
+/* Add the current group to the list of its partition. */
 static int choose_group(struct live_task *task, int64_t index)
 {
     const struct live_plan *plan = &task->query->plan;

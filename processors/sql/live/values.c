@@ -23,7 +23,7 @@
 enum {
     HASHED_MIN = 64, /* a longer value of a DISTINCT aggregate is stored as its hash */
     CELL_SIZE = sizeof(struct sql_cell),
-    PLACE_SIZE = 4 + 4, /* of a row's key: the length and the index */
+    PREFIX_SIZE = 4 + 4, /* the length and the index in a row's key */
 };
 
 /* ---- planning -------------------------------------------------------------------------------- */
@@ -105,15 +105,15 @@ bool live_values_plan(struct arena *arena, struct live_plan *plan, struct sql_er
 
 /* ---- rows ------------------------------------------------------------------------------------ */
 
-/* Append the first part of a row's key. */
-static void write_place(struct out *key, struct bytes group, size_t aggregate)
+/* Append the part of a row's key that names the group and the aggregate. */
+static void write_prefix(struct out *key, struct bytes group, size_t aggregate)
 {
     be_put32(out_add(key, 4), (uint32_t)group.len);
     out_bytes(key, group.data, group.len);
     be_put32(out_add(key, 4), (uint32_t)aggregate);
 }
 
-/* Append the value that the present row has for an aggregate. Returns false if it has none. */
+/* Append the value that the current row has for an aggregate. Returns false if it has none. */
 static bool write_value(struct live_task *task, size_t index, struct out *key)
 {
     const struct live_plan *plan = &task->query->plan;
@@ -132,14 +132,14 @@ static bool write_value(struct live_task *task, size_t index, struct out *key)
     return true;
 }
 
-/* Add or remove a value. Returns whether it is the first or the last one of its kind. */
+/* Add or remove a value. Returns whether its count has risen from 0 or fallen to 0. */
 static bool count_value(struct live_task *task, const struct out *key)
 {
     mr_buf before = live_row_get(task, key);
     uint64_t count = before.n == 8 ? be_get64(before.p) : 0;
     uint8_t value[8];
     if (!task->query->plan.retracts && count)
-        return false; /* values of streams stay, so nothing needs their number */
+        return false; /* a stream retracts no values, so they are not counted */
     count = task->removes ? count - 1 : count + 1;
     be_put64(value, count);
     live_row_put(task, key, count ? mr_bytes(value, 8) : mr_bytes(NULL, 0));
@@ -156,7 +156,7 @@ void live_values_add(struct live_task *task)
         key.len = 0;
         if (!plan->window)
             live_row_key(&key, ROW_VALUE);
-        write_place(&key, bytes_of(task->key.data, task->key.len), i);
+        write_prefix(&key, bytes_of(task->key.data, task->key.len), i);
         if (!write_value(task, i, &key))
             continue;
         if (plan->window)
@@ -179,8 +179,8 @@ static struct sql_value value_of_rows(struct live_task *task, struct bytes group
     size_t limit = greatest || aggregate->list == LIST_LEAST ? aggregate->limit : SIZE_MAX;
     live_row_key(&from, ROW_VALUE);
     live_row_key(&to, ROW_VALUE);
-    write_place(&from, group, index);
-    write_place(&to, group, index + 1);
+    write_prefix(&from, group, index);
+    write_prefix(&to, group, index + 1);
     mr_iter *rows = live_row_scan(task, &from, &to);
     for (mr_row row; limit && task->task->h->next(task->task, rows, &row);) {
         struct bytes value = bytes_of(row.key.p + from.len, row.key.n - from.len);
@@ -203,13 +203,13 @@ static struct sql_value value_of_rows(struct live_task *task, struct bytes group
     return sql_aggregate_value(aggregate, &none, entries, &task->frame);
 }
 
-/* Write the key of the cell that has the different values of a window. */
+/* Write the key of the cell that aggregates the distinct values of a window. */
 static void write_cell_key(
     struct out *key, const mr_window *window, struct bytes group, size_t aggregate)
 {
     live_row_key(key, ROW_DISTINCT);
     be_put64(out_add(key, 8), (uint64_t)window->start);
-    write_place(key, group, aggregate);
+    write_prefix(key, group, aggregate);
 }
 
 static struct sql_value value_of_window(
@@ -263,15 +263,15 @@ static bool is_new(struct live_task *task, const mr_window *window, mr_buf value
 static bool add_value(struct live_task *task, const mr_window *window, mr_buf row)
 {
     const struct live_plan *plan = &task->query->plan;
-    size_t group = row.n >= PLACE_SIZE ? be_get32(row.p) : SIZE_MAX;
-    if (group > row.n - PLACE_SIZE)
+    size_t group = row.n >= PREFIX_SIZE ? be_get32(row.p) : SIZE_MAX;
+    if (group > row.n - PREFIX_SIZE)
         return false;
     size_t index = be_get32(row.p + 4 + group);
-    struct bytes entry = bytes_of(row.p + PLACE_SIZE + group, row.n - PLACE_SIZE - group);
+    struct bytes entry = bytes_of(row.p + PREFIX_SIZE + group, row.n - PREFIX_SIZE - group);
     if (index >= plan->aggregates.count)
         return false;
     const struct sql_aggregate *aggregate = &plan->aggregates.items[index];
-    struct sql_value value = value_int(0); /* COUNT needs only that there is one */
+    struct sql_value value = value_int(0); /* COUNT does not need the value */
     struct sql_cell cell = { 0 };
     struct out key = { 0 };
     if (aggregate->expr->aggregate != AGGREGATE_COUNT &&

@@ -46,7 +46,7 @@ struct sql_aggregates sql_aggregates_of(struct arena *arena, const struct sql_qu
 
 /* ---- cells ----------------------------------------------------------------------------------- */
 
-/* Add a number to a sum, and keep the part that the rounding loses. */
+/* Add a number to a sum, with compensation for the rounding error. */
 static void add_real(struct sql_cell *cell, double high, double low)
 {
     double sum = cell->high + high, part = sum - cell->high;
@@ -268,7 +268,7 @@ size_t sql_accumulators_merge(
         merge_lists(&aggregates->items[i], next_list(&a), next_list(&b), &merged);
         le_put32(merged.data + at, (uint32_t)(merged.len - at - 4));
     }
-    CHECK(merged.data); /* has_lists */
+    CHECK(merged.data); /* there are lists */
     pad(&merged, 0);
     memcpy((char *)to + size, merged.data, merged.len);
     len = size + merged.len;

@@ -35,7 +35,8 @@ static int decode_registered(
         json->len = from;
         return status == -ENOENT || status == -EINVAL ? -EBADMSG : status;
     }
-    /* Let the record continue the object of the defaults. The last member of a name counts. */
+    /* Join the object of defaults and the record into one object. Of equal names, the last one
+     * wins. */
     json->data[at] = ' ';
     if (json->data[at + 1] == '}' && at > from + 1)
         json->data[at - 1] = ' ';

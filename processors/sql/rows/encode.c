@@ -16,7 +16,7 @@
 
 enum {
     NO_COLUMN = -1,
-    HEAD_COPY = 32, /* a head is copied with this many bytes, because a fixed size is faster */
+    HEAD_COPY = 32, /* bytes copied for each `,"name":`; a fixed size is faster */
 };
 
 struct sql_encoder {

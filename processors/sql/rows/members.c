@@ -17,7 +17,7 @@
 enum {
     PADDING = 64,
     FOLLOWERS = 4,
-    HEAD_START = 0,   /* stands before the first member; it is no follower */
+    HEAD_START = 0,   /* precedes the first member; never a follower */
     HEAD_UNKNOWN = 1, /* stands for each head that is not remembered */
     HEADS_FIXED = 2,
     NO_COLUMN = -1,
@@ -101,13 +101,13 @@ static size_t find_head(
     return index;
 }
 
-/* Add a follower. If the list is full, it takes the last place. */
+/* Add a follower. If the list is full, it replaces the last one. */
 static void add_follower(struct member_head *before, size_t index)
 {
-    size_t place = 0;
-    while (place < FOLLOWERS - 1 && before->followers[place])
-        place++;
-    before->followers[place] = (uint8_t)index;
+    size_t slot = 0;
+    while (slot < FOLLOWERS - 1 && before->followers[slot])
+        slot++;
+    before->followers[slot] = (uint8_t)index;
 }
 
 /* Parse the text at *position, which follows the value of the head `before`, and move the position
@@ -183,7 +183,7 @@ static inline uint64_t digits_value(uint64_t word, unsigned count)
 }
 
 /* Read a value of a common form: an ASCII string without escapes for a VARCHAR, or up to 16 digits
- * for a BIGINT. `at` is its place in the copy, and `original` that in the object. Returns its
+ * for a BIGINT. `at` is its position in the copy, and `original` that in the object. Returns its
  * length, or 0 if it has another form. */
 static inline size_t read_common(const struct member_head *head, const uint8_t *at,
     const uint8_t *original, struct sql_value *values)

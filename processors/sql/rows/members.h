@@ -24,7 +24,7 @@ struct sql_members {
 
     struct member_head *heads;
     size_t head_count, head_capacity;
-    struct out padded; /* the present object, followed by zeros */
+    struct out padded; /* the current object, followed by zeros */
 
     /* After MEMBERS_MISFIT: the column, and the text of its value. */
     size_t misfit_column;

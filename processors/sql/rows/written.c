@@ -123,7 +123,7 @@ static int find_schema(const struct sql_relation *relation, struct bytes subject
     int status = registry_newest(registry, subject, ret, error, error_size);
     if (status == 0 && rows_fit(relation, *ret))
         return 0;
-    /* A version that is not understood can still be followed by one that is compatible. */
+    /* Even if we can't parse the newest version, the registry may accept a new one. */
     return status == 0 || status == -ENOENT || status == -EINVAL
                ? register_columns(relation, subject, ret, error, error_size)
                : status;
