@@ -1,13 +1,14 @@
 /*
- * Changes of processors. See struct change in engine.h.
+ * Changes of processors. See struct change and its phases in engine.h.
  *
  *  1. Open the new processors and try them (processor_open.c), until all of them are READY.
  *  2. Stop the processors that leave, and those that only start again. They commit what they have
  *     done.
- *  3. Commit one write batch. It creates the missing topics of the processors that stay, and stores
+ *  3. Move the state of processors that get more tasks (rescale.h).
+ *  4. Commit one write batch. It creates the missing topics of the processors that stay, and stores
  *     their registrations, from which a restart loads them. It deletes the registrations of the
  *     processors that leave and, if requested, their state.
- *  4. Start the processors that stay, and free the others.
+ *  5. Start the processors that stay, and free the others.
  *
  * If one step fails, storage is unchanged: the new processors are freed, and those that they would
  * have replaced continue.
@@ -50,7 +51,7 @@ struct change *change_create(struct processors *owner)
 
 void change_free(struct change *change)
 {
-    if (change->committing) { /* only after a simulated crash, when storage never calls `done` */
+    if (change->phase == CHANGE_COMMITTING) { /* after a simulated crash, `done` is not called */
         list_remove(&change->writes.link);
         write_batch_done(&change->writes);
     }
@@ -153,7 +154,7 @@ static void change_committed(struct write_batch *writes)
     struct change *change = container_of(writes, struct change, writes);
     struct platform *platform = change->owner->platform;
     char *name = NULL;
-    change->committing = false;
+    change->phase = CHANGE_PREPARED;
     write_batch_done(writes);
     for (struct processor *next, *p = change_next(change, NULL); p; p = next) {
         next = change_next(change, p);
@@ -261,13 +262,15 @@ static void change_commit(struct change *change)
     }
     if (r == 0)
         r = log_commit(change->owner->storage, &change->writes);
-    change->committing = r == 0;
-    change->waits_for_space = r == -EAGAIN;
-    if (r == 0)
+    if (r == 0) {
+        change->phase = CHANGE_COMMITTING;
         return;
+    }
     write_batch_done(&change->writes);
-    if (r == -EAGAIN)
+    if (r == -EAGAIN) {
+        change->phase = CHANGE_RING_FULL;
         return;
+    }
     change_fail(change, r, "can't %s its registration: %s", change->unload ? "delete" : "store",
         storage_error_text(change->owner->storage, r));
     change_undo(change);
@@ -275,9 +278,9 @@ static void change_commit(struct change *change)
 
 void change_space_available(struct change *change)
 {
-    if (!change->waits_for_space)
+    if (change->phase != CHANGE_RING_FULL)
         return;
-    change->waits_for_space = false;
+    change->phase = CHANGE_MOVING; /* the inputs may have got more partitions in the meantime */
     change_advance(change);
 }
 
@@ -295,7 +298,7 @@ static bool change_is_busy(const struct change *change)
     return false;
 }
 
-/* Make the processors whose place the new ones take part of the change. */
+/* Add the processors that the new ones replace to the change. */
 static void change_take_replaced(struct change *change)
 {
     list_foreach (node, &change->owner->processors) {
@@ -317,52 +320,82 @@ static void change_take_replaced(struct change *change)
     }
 }
 
-/* Do the next steps before the commit. Returns whether all of them are done, or the change has
- * failed. */
-static bool change_prepare(struct change *change)
+/* Check that the processors that stay can run with the partitions that their inputs have now. Each
+ * phase ends with this, because a topic can get more partitions at any time. */
+static void check_partitions(struct change *change)
 {
-    bool unloads = change->unload;
-    if (change->owner->stopping && !unloads)
-        change_fail(change, -ESHUTDOWN, "the broker is stopping");
     change_foreach (change, p) {
-        if (p->state == PROCESSOR_QUEUED && (change->status || unloads))
-            p->state = PROCESSOR_READY;
-        if (p->state == PROCESSOR_MOVING && change->status)
-            repartition_cancel(p->rescale->repartition);
-    }
-    if (change_is_busy(change))
-        return false;
-    if (change->load && !unloads && !change->status)
-        change_take_replaced(change);
-    /* The partitions of internal topics depend on other processors of the change. */
-    change_foreach (change, p) {
-        if (!p->leaving && !change->status)
-            rescale_open(p);
-        int r = p->leaving || change->status ? 0 : processor_check_partitions(p);
+        if (p->leaving || change->status)
+            continue;
+        rescale_open(p);
+        int r = processor_check_partitions(p);
         if (r)
             change_fail(change, r, "%s", p->reason);
     }
+}
+
+/* The new processors are READY: stop those that run. */
+static void end_opening(struct change *change)
+{
+    if (change->load && !change->unload)
+        change_take_replaced(change);
+    check_partitions(change);
     if (change->status)
-        return true;
+        return;
+    change->phase = CHANGE_STOPPING;
     change_foreach (change, p) {
         if (p->state == PROCESSOR_RUNNING || p->state == PROCESSOR_FAILED)
             processor_stop(p);
     }
+}
+
+/* All processors are READY: move their state where this is due. */
+static void end_stopping(struct change *change)
+{
+    check_partitions(change);
+    if (change->status)
+        return;
+    change->phase = CHANGE_MOVING;
     change_foreach (change, p) {
-        if (!p->leaving && p->state == PROCESSOR_READY && p->rescale && p->rescale->ready)
+        if (!p->leaving && p->rescale && p->rescale->ready)
             repartition_begin(p->rescale);
     }
-    return !change_is_busy(change);
+}
+
+static void end_moving(struct change *change)
+{
+    check_partitions(change);
+    change->phase = CHANGE_PREPARED;
+}
+
+/* Give up the work that a failed change, or one that unloads, does not need. */
+static void cancel_needless_work(struct change *change)
+{
+    change_foreach (change, p) {
+        if (p->state == PROCESSOR_QUEUED && (change->status || change->unload))
+            p->state = PROCESSOR_READY;
+        if (p->state == PROCESSOR_MOVING && change->status)
+            repartition_cancel(p->rescale->repartition);
+    }
 }
 
 void change_advance(struct change *change)
 {
-    if (change->advancing || change->committing || change->waits_for_space)
+    static void (*const end_phase[CHANGE_PREPARED])(struct change *) = {
+        [CHANGE_OPENING] = end_opening,
+        [CHANGE_STOPPING] = end_stopping,
+        [CHANGE_MOVING] = end_moving,
+    };
+    if (change->advancing || change->phase >= CHANGE_PREPARED)
         return;
     change->advancing = true;
-    bool prepared = change_prepare(change);
+    if (change->owner->stopping && !change->unload)
+        change_fail(change, -ESHUTDOWN, "the broker is stopping");
+    cancel_needless_work(change);
+    while (change->phase < CHANGE_PREPARED && !change->status && !change_is_busy(change))
+        end_phase[change->phase](change);
     change->advancing = false;
-    if (!prepared)
+    if (change_is_busy(change))
         return;
     if (change->status)
         change_undo(change);
@@ -372,14 +405,11 @@ void change_advance(struct change *change)
 
 bool change_cancel(struct change *change, struct processors_unload *unload)
 {
-    if (change->unload || change->status || change->committing || change->waits_for_space)
+    if (change->unload || change->status || change->phase != CHANGE_OPENING)
         return false;
     bool works = false; /* a job runs, so the unload does not end during this call */
-    change_foreach (change, p) {
-        if (p->leaving || p->state == PROCESSOR_STOPPING)
-            return false;
+    change_foreach (change, p)
         works |= p->state == PROCESSOR_OPENING || p->state == PROCESSOR_TRYING;
-    }
     if (!works)
         return false;
     change_foreach (change, p)

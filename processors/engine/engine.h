@@ -75,6 +75,16 @@ enum processor_state {
     PROCESSOR_MOVING,   /* has no runners; its state moves to more tasks (repartition.h) */
 };
 
+/* What a change waits for. The phases follow each other in this order. */
+enum change_phase {
+    CHANGE_OPENING,    /* the new processors are opened and tried */
+    CHANGE_STOPPING,   /* the processors that run are stopping */
+    CHANGE_MOVING,     /* state moves to more tasks */
+    CHANGE_PREPARED,   /* nothing: it is committed at once */
+    CHANGE_RING_FULL,  /* storage has refused `writes` with -EAGAIN: see change_space_available */
+    CHANGE_COMMITTING, /* log_commit has accepted `writes` */
+};
+
 /* A change of one or more processors: they are loaded, started again or unloaded. It is committed
  * in one write batch, so it succeeds or fails as a whole. See change.c. */
 struct change {
@@ -87,10 +97,8 @@ struct change {
     char *instance; /* the instance that `unload` names; NULL: it names one processor of several */
     int status;     /* not 0: the change has failed, and `reason` says why */
     char reason[PROCESSORS_ERROR_SIZE];
+    enum change_phase phase;
     bool advancing; /* change_advance is running */
-    /* storage has refused `writes` with -EAGAIN; change_space_available retries the commit */
-    bool waits_for_space;
-    bool committing; /* log_commit has accepted `writes` */
     struct write_batch writes;
 };
 
