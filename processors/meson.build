@@ -46,6 +46,8 @@ processors_sources = isolation_sources + files(
   'engine/watchdog.c',
   'engine/workers.c',
   'loaders/plugin.c',
+  'loaders/shared_object.c',
+  'loaders/sql.c',
   'loop/activity.c',
   'loop/restarts.c',
   'loop/saved_task.c',

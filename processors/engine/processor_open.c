@@ -13,47 +13,8 @@
 #include "processors/engine/processor.h"
 #include "processors/plugin/internal_topics.h"
 #include "processors/plugin/module.h"
-#include "processors/sql/live/module.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
-
-/* Make a module of the queries in the setting `sql`. */
-static int processor_open_queries(struct processor *processor)
-{
-    const mr_module *module;
-    const char *text = NULL;
-    for (size_t i = 0; i < processor->config_count; i++) {
-        if (strcmp(processor->config[i].key, SQL_MODULE_KEY) == 0)
-            text = processor->config[i].value;
-    }
-    if (!text)
-        return processor_refuse(
-            processor, "builtin:sql needs the setting " SQL_MODULE_KEY ", a script of queries");
-    int r = sql_module_open(&processor->plugin.script, bytes_text(text), &module, processor->reason,
-        sizeof(processor->reason));
-    if (r)
-        return r;
-    arena_init(&processor->plugin.declarations, PLUGIN_DECLARATIONS_MAX);
-    return module_copy(module, &processor->plugin.declarations, &processor->module,
-        processor->reason, sizeof(processor->reason));
-}
-
-static int processor_open_builtin(struct processor *processor)
-{
-    const mr_module *const *builtins = processor->owner->config.builtins;
-    const char *name = processor->file + strlen("builtin:");
-    if (strcmp(name, "sql") == 0)
-        return processor_open_queries(processor);
-    for (size_t i = 0; builtins && builtins[i]; i++) {
-        if (strcmp(builtins[i]->name, name) == 0) {
-            arena_init(&processor->plugin.declarations, PLUGIN_DECLARATIONS_MAX);
-            return module_copy(builtins[i], &processor->plugin.declarations, &processor->module,
-                processor->reason, sizeof(processor->reason));
-        }
-    }
-    (void)processor_refuse(processor, "there is no built-in module '%s'", name);
-    return -ENOENT;
-}
 
 /* Return the memory limit of the worker process: memory.max, or half of the machine's memory. */
 static size_t processor_memory_max(const struct processor *processor)
@@ -100,8 +61,12 @@ static int processor_open_isolated(struct processor *processor, const char *path
 static void processor_open_run(struct work_job *job)
 {
     struct processor *processor = container_of(job, struct processor, open_job);
-    if (strncmp(processor->file, "builtin:", strlen("builtin:")) == 0) {
-        processor->open_status = processor_open_builtin(processor);
+    if (plugin_is_builtin(processor->file)) {
+        const struct plugin_builtin builtin = { processor->file, processor->owner->config.builtins,
+            processor->config, processor->config_count };
+        processor->open_status = plugin_open_builtin(
+            &processor->plugin, &builtin, processor->reason, sizeof(processor->reason));
+        processor->module = processor->plugin.module;
         return;
     }
     const char *dir = processor->owner->plugin_dir;
@@ -112,7 +77,7 @@ static void processor_open_run(struct work_job *job)
         mem_free(path);
         path = mem_strdup(processor->file);
     }
-    if (processor->trusted || plugin_is_script(path)) { /* the queries are our own code */
+    if (processor->trusted || !plugin_needs_isolation(path)) {
         processor->open_status = plugin_open(
             &processor->plugin, path, dir, processor->reason, sizeof(processor->reason));
         processor->module = processor->plugin.module;

@@ -1,15 +1,14 @@
 /*
- * Loads a plugin (a shared object) in four steps, which protect the broker from damaged files and
- * from constructors that crash or block. See plugin.h.
+ * Loads a plugin in four steps, which protect the broker from damaged files and from constructors
+ * that crash or block. See plugin.h.
  *
- *  - Read the file. Check its ELF header and that every segment lies inside the file, because an
- *    access to a mapping beyond the end of a truncated file raises SIGBUS.
- *  - Write the content to dir/<128-bit XXH3 hash>.so, first under a temporary name. There are two
- *    reasons for this copy: if a mapped file is overwritten, an access can also raise SIGBUS; and
+ *  - Read the file, and let its loader check the content.
+ *  - Write the content to dir/<128-bit XXH3 hash>.<suffix>, first under a temporary name. There are
+ *    two reasons for this copy: if a mapped file is overwritten, an access can raise SIGBUS; and
  *    for a path that is already open, dlopen returns the old handle.
- *  - Try to load the copy in a child process: dlopen, the entry function, module_copy. If the
- *    dynamic linker, a constructor or the check crashes, only the child dies. A child that hangs is
- *    killed after PLUGIN_TRY_MS.
+ *  - If the loader needs isolation, try to load the copy in a child process. If the dynamic linker,
+ *    a constructor or module_copy crashes, only the child dies. A child that hangs is killed after
+ *    PLUGIN_TRY_MS.
  *  - Sync the file, rename it, and load it in this process.
  *
  * The child is killed when its parent dies, and it first closes every inherited descriptor: it must
@@ -18,8 +17,6 @@
 #include "processors/loaders/plugin.h"
 
 #include <dirent.h>
-#include <dlfcn.h>
-#include <elf.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -32,42 +29,36 @@
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 #include <xxhash.h>
 
+#include "processors/loaders/loader.h"
 #include "processors/plugin/module.h"
-#include "processors/sql/live/module.h"
+#include "processors/plugin/settings.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/process.h"
 #include "protocol/text/c_locale.h"
 #include "protocol/text/encoding.h"
 
-#if defined(__x86_64__)
-enum { MACHINE = EM_X86_64 };
-#elif defined(__aarch64__)
-enum { MACHINE = EM_AARCH64 };
-#elif defined(__riscv)
-enum { MACHINE = EM_RISCV };
-#else
-#error "add the ELF machine number (EM_...) of this architecture"
-#endif
+#define BUILTIN "builtin:"
 
-enum { ERROR_SIZE = 1024 };
+/* The first one also takes the files whose suffix no loader has. */
+static const struct loader *const loaders[] = { &shared_object_loader, &sql_loader };
 
 struct report {
     char *error;
     size_t size;
     const char *file;
+    const struct loader *loader;
 };
 
 PRINTF_LIKE(3, 4)
 static int plugin_fail(const struct report *report, int status, const char *format, ...)
 {
-    char text[ERROR_SIZE];
+    char text[LOADER_ERROR_SIZE];
     va_list args;
     va_start(args, format);
     (void)vsnprintf(text, sizeof(text), format, args);
@@ -76,47 +67,22 @@ static int plugin_fail(const struct report *report, int status, const char *form
     return status;
 }
 
-bool plugin_is_script(const char *file)
+static const struct loader *find_loader(const char *file)
 {
-    size_t len = strlen(file);
-    return len > 4 && c_strcasecmp(file + len - 4, ".sql") == 0;
+    const char *dot = strrchr(file, '.');
+    for (size_t i = 0; dot && dot != file && i < ARRAY_COUNT(loaders); i++) {
+        if (c_strcasecmp(dot + 1, loaders[i]->suffix) == 0)
+            return loaders[i];
+    }
+    return loaders[0];
+}
+
+bool plugin_needs_isolation(const char *file)
+{
+    return find_loader(file)->needs_isolation;
 }
 
 /* ---- reading the file ------------------------------------------------------------------------ */
-
-static const char *plugin_segments_fault(struct bytes content, const Elf64_Ehdr *header)
-{
-    bool dynamic = false;
-    for (size_t i = 0; i < header->e_phnum; i++) {
-        Elf64_Phdr segment;
-        memcpy(&segment, content.data + header->e_phoff + i * sizeof(segment), sizeof(segment));
-        if (segment.p_type != PT_LOAD && segment.p_type != PT_DYNAMIC)
-            continue;
-        if (segment.p_offset > content.len || segment.p_filesz > content.len - segment.p_offset)
-            return "the file is cut short or damaged (a segment lies beyond its end)";
-        dynamic |= segment.p_type == PT_DYNAMIC;
-    }
-    return dynamic ? NULL : "it is not a shared object (link it with -shared)";
-}
-
-const char *plugin_fault(struct bytes content)
-{
-    Elf64_Ehdr header;
-    if (content.len < SELFMAG || memcmp(content.data, ELFMAG, SELFMAG) != 0)
-        return "it is not an ELF file: compile the processor to a shared object (cc -shared -fPIC)";
-    if (content.len < sizeof(header))
-        return "the file is cut short (its header is not complete)";
-    memcpy(&header, content.data, sizeof(header));
-    if (header.e_ident[EI_CLASS] != ELFCLASS64 || header.e_ident[EI_DATA] != ELFDATA2LSB ||
-        header.e_machine != MACHINE)
-        return "it is built for another kind of machine than this one";
-    if (header.e_type != ET_DYN)
-        return "it is not a shared object (link it with -shared)";
-    if (header.e_phentsize != sizeof(Elf64_Phdr) || header.e_phoff > content.len ||
-        header.e_phnum > (content.len - header.e_phoff) / sizeof(Elf64_Phdr))
-        return "the file is cut short or damaged (its program headers lie beyond its end)";
-    return plugin_segments_fault(content, &header);
-}
 
 static int plugin_read_all(const struct report *report, int fd, struct out *ret)
 {
@@ -151,8 +117,8 @@ static int plugin_read_file(const struct report *report, struct out *ret)
     (void)close(fd); /* errors do not matter, because the file was only read */
     if (r)
         return r;
-    const char *fault =
-        plugin_is_script(report->file) ? NULL : plugin_fault(bytes_of(ret->data, ret->len));
+    const struct loader *loader = report->loader;
+    const char *fault = loader->fault ? loader->fault(bytes_of(ret->data, ret->len)) : NULL;
     return fault ? plugin_fail(report, -ENOEXEC, "%s", fault) : 0;
 }
 
@@ -208,8 +174,8 @@ static int plugin_rename_draft(const char *draft, const char *path, const char *
 /* Return whether the file `path` exists and has exactly this content. */
 static bool plugin_is_copied(const char *path, const struct out *content)
 {
-    char error[ERROR_SIZE];
-    struct report report = { error, sizeof(error), path };
+    char error[LOADER_ERROR_SIZE];
+    struct report report = { error, sizeof(error), path, find_loader(path) };
     struct out present = { 0 };
     bool same =
         plugin_read_file(&report, &present) == 0 &&
@@ -218,96 +184,97 @@ static bool plugin_is_copied(const char *path, const struct out *content)
     return same;
 }
 
-/* ---- dlopen ---------------------------------------------------------------------------------- */
+/* ---- calling a loader ------------------------------------------------------------------------ */
 
-/* Report why dlsym did not find the entry function. */
-static int plugin_no_entry(const struct report *report, void *handle)
+/* Keep what a loader has opened with this status, and copy the declarations of the module. After an
+ * error, the result has the message, and the caller must close the plugin. */
+static int plugin_use(
+    struct plugin *plugin, const struct loader *loader, struct loader_result *result, int status)
 {
-    static const char *const newer[] = { "mr_module_v1", "mr_module_v2" };
-    for (size_t i = 0; i < ARRAY_COUNT(newer); i++) {
-        if (dlsym(handle, newer[i]))
-            return plugin_fail(report, -ENOEXEC,
-                "it exports %s instead of " MR_ENTRY
-                ": compile it with the millrace/processor.h of this version",
-                newer[i]);
-    }
-    return plugin_fail(report, -ENOEXEC,
-        "it does not export " MR_ENTRY ": it is not a Millrace processor, or the function is "
-        "hidden (include millrace/processor.h in the file that defines it)");
+    plugin->loader = loader;
+    plugin->handle = result->handle;
+    if (status)
+        return status;
+    arena_init(&plugin->declarations, PLUGIN_DECLARATIONS_MAX);
+    return module_copy(result->module, &plugin->declarations, &plugin->module, result->error,
+        sizeof(result->error));
 }
 
-/* Report why dlopen failed. */
-static int plugin_dlopen_failed(const struct report *report, const char *path)
+static int plugin_load_text(const struct report *report, const char *path, struct plugin *ret)
 {
-    struct statvfs place;
-    locale_t locale = c_locale_begin();
-    const char *error = dlerror();
-    c_locale_end(locale);
-    if (statvfs(path, &place) == 0 && place.f_flag & ST_NOEXEC)
-        return plugin_fail(report, -EACCES,
-            "its private copy %s is on a file system that is mounted with noexec: mount it with "
-            "exec, or "
-            "choose another data directory (log.dirs)",
-            path);
-    return plugin_fail(report, -ENOEXEC,
-        "it can't be loaded: %s (link it with -Wl,-z,defs to see what is missing)", error);
-}
-
-/* Copy the declarations of the module. */
-static int plugin_use_module(
-    const struct report *report, const mr_module *module, struct plugin *ret)
-{
-    char error[ERROR_SIZE - 200];
-    arena_init(&ret->declarations, PLUGIN_DECLARATIONS_MAX);
-    int r = module_copy(module, &ret->declarations, &ret->module, error, sizeof(error));
-    return r ? plugin_fail(report, r, "%s", error) : 0;
-}
-
-static int plugin_load_script(const struct report *report, const char *path, struct plugin *ret)
-{
-    char error[ERROR_SIZE - 200];
-    struct report copy = { report->error, report->size, path };
+    struct report copy = { report->error, report->size, path, report->loader };
+    struct loader_result result = { 0 };
     struct out content = { 0 }, converted = { 0 };
     struct bytes text = { NULL, 0 };
-    const mr_module *module = NULL;
     int r = plugin_read_file(&copy, &content);
-    if (r == 0 && text_decode(bytes_of(content.data, content.len), &converted, &text))
+    if (r == 0 && text_decode(bytes_of(content.data, content.len), &converted, &text)) {
         r = plugin_fail(report, -EINVAL, "it is not valid UTF-16");
-    else if (r == 0 && sql_module_open(&ret->script, text, &module, error, sizeof(error)))
-        r = plugin_fail(report, -EINVAL, "%s", error);
-    if (r == 0)
-        r = plugin_use_module(report, module, ret);
-    if (r) {
-        arena_done(&ret->declarations);
-        sql_module_close(ret->script);
-        ret->script = NULL;
+    } else if (r == 0) {
+        r = plugin_use(ret, report->loader, &result, report->loader->open_text(text, &result));
+        r = r ? plugin_fail(report, r, "%s", result.error) : 0;
     }
     out_done(&content);
     out_done(&converted);
     return r;
 }
 
+/* Load a file in this process. After an error, the caller must close the plugin. */
 static int plugin_load_copy(const struct report *report, const char *path, struct plugin *ret)
 {
-    if (plugin_is_script(path))
-        return plugin_load_script(report, path, ret);
-    void *handle = dlopen(path, RTLD_NOW | RTLD_LOCAL);
-    if (!handle)
-        return plugin_dlopen_failed(report, path);
-    const mr_module *(*entry)(void) = NULL;
-    void *symbol = dlsym(handle, MR_ENTRY);
-    int r = symbol ? 0 : plugin_no_entry(report, handle);
-    if (r == 0) {
-        /* C has no cast from an object pointer to a function pointer, but POSIX allows this
-         * copy. */
-        memcpy(&entry, &symbol, sizeof(entry));
-        r = plugin_use_module(report, entry(), ret);
+    if (report->loader->open_text)
+        return plugin_load_text(report, path, ret);
+    struct loader_result result = { 0 };
+    int r = plugin_use(ret, report->loader, &result, report->loader->open_file(path, &result));
+    return r ? plugin_fail(report, r, "%s", result.error) : 0;
+}
+
+/* ---- modules without a file ------------------------------------------------------------------ */
+
+bool plugin_is_builtin(const char *file)
+{
+    return strncmp(file, BUILTIN, strlen(BUILTIN)) == 0;
+}
+
+static int open_setting(
+    const struct loader *loader, const struct plugin_builtin *builtin, struct loader_result *result)
+{
+    for (size_t i = builtin->setting_count; i-- > 0;) {
+        if (strcmp(builtin->settings[i].key, loader->setting) == 0)
+            return loader->open_text(bytes_text(builtin->settings[i].value), result);
     }
+    (void)snprintf(result->error, sizeof(result->error), "%s needs the setting %s, %s",
+        builtin->file, loader->setting, loader->setting_help);
+    return -EINVAL;
+}
+
+static int find_linked(
+    const mr_module *const *modules, const char *name, struct loader_result *result)
+{
+    for (size_t i = 0; modules && modules[i]; i++) {
+        result->module = modules[i];
+        if (strcmp(modules[i]->name, name) == 0)
+            return 0;
+    }
+    (void)snprintf(result->error, sizeof(result->error), "there is no built-in module '%s'", name);
+    return -ENOENT;
+}
+
+int plugin_open_builtin(
+    struct plugin *plugin, const struct plugin_builtin *builtin, char *error, size_t error_size)
+{
+    const char *name = builtin->file + strlen(BUILTIN);
+    const struct loader *loader = NULL;
+    struct loader_result result = { 0 };
+    for (size_t i = 0; i < ARRAY_COUNT(loaders); i++) {
+        if (loaders[i]->setting && strcmp(loaders[i]->suffix, name) == 0)
+            loader = loaders[i];
+    }
+    int r = loader ? open_setting(loader, builtin, &result)
+                   : find_linked(builtin->modules, name, &result);
+    r = plugin_use(plugin, loader, &result, r);
     if (r) {
-        arena_done(&ret->declarations);
-        (void)dlclose(handle);
-    } else {
-        ret->handle = handle;
+        (void)snprintf(error, error_size, "%s", result.error);
+        plugin_close(plugin);
     }
     return r;
 }
@@ -399,10 +366,10 @@ static int plugin_try(const struct report *report, const char *path, int try_ms)
     if (pipe2(ends, O_CLOEXEC) < 0)
         return plugin_fail(
             report, -errno, "can't try it in a child process: no pipe: %s", c_strerror(errno));
-    char result[ERROR_SIZE];
+    char result[LOADER_ERROR_SIZE];
     pid_t child = fork();
     if (child == 0) {
-        struct report in_child = { result, sizeof(result), report->file };
+        struct report in_child = { result, sizeof(result), report->file, report->loader };
         plugin_try_in_child(&in_child, path, ends[1]);
     }
     int status = child < 0 ? -errno : 0;
@@ -430,7 +397,7 @@ static int plugin_write_copy(const struct report *report, const char *dir, const
     *ret_created = false;
     if (plugin_is_copied(path, content))
         return try_ms ? plugin_try(report, path, try_ms) : 0;
-    char *draft = mem_printf("%s.new", path); /* if it is tried, it is no script */
+    char *draft = mem_printf("%s.new", path);
     int r = mkdir(dir, 0700) < 0 && errno != EEXIST ? -errno : plugin_write_draft(draft, content);
     bool written = r == 0;
     if (written && try_ms)
@@ -448,31 +415,33 @@ static int plugin_write_copy(const struct report *report, const char *dir, const
 }
 
 /* Return the path of the private copy of a plugin with this content. */
-static char *plugin_copy_path(const char *dir, const char *file, const struct out *content)
+static char *plugin_copy_path(
+    const char *dir, const struct loader *loader, const struct out *content)
 {
     XXH128_hash_t hash = XXH3_128bits(content->data, content->len);
     return mem_printf("%s/%016llx%016llx.%s", dir, (unsigned long long)hash.high64,
-        (unsigned long long)hash.low64, plugin_is_script(file) ? "sql" : "so");
+        (unsigned long long)hash.low64, loader->suffix);
 }
 
 int plugin_open(
     struct plugin *plugin, const char *file, const char *dir, char *error, size_t error_size)
 {
-    struct report report = { error, error_size, file };
+    struct report report = { error, error_size, file, find_loader(file) };
     struct out content = { 0 };
     struct plugin made = { 0 };
     bool created;
     int r = plugin_read_file(&report, &content);
     if (r == 0) {
-        made.path = plugin_copy_path(dir, file, &content);
-        int try_ms = plugin_is_script(file) ? 0 : plugin->try_ms ? plugin->try_ms : PLUGIN_TRY_MS;
-        r = plugin_write_copy(&report, dir, made.path, &content, try_ms, &created);
+        made.path = plugin_copy_path(dir, report.loader, &content);
+        int try_ms = plugin->try_ms ? plugin->try_ms : PLUGIN_TRY_MS;
+        r = plugin_write_copy(&report, dir, made.path, &content,
+            report.loader->needs_isolation ? try_ms : 0, &created);
     }
     if (r == 0)
         r = plugin_load_copy(&report, made.path, &made);
     out_done(&content);
     if (r)
-        mem_free(made.path);
+        plugin_close(&made);
     else
         *plugin = made;
     return r;
@@ -481,11 +450,13 @@ int plugin_open(
 int plugin_load(
     struct plugin *plugin, const char *path, const char *file, char *error, size_t error_size)
 {
-    struct report report = { error, error_size, file };
+    struct report report = { error, error_size, file, find_loader(path) };
     struct plugin loaded = { 0 };
     int r = plugin_load_copy(&report, path, &loaded);
-    if (r)
+    if (r) {
+        plugin_close(&loaded);
         return r;
+    }
     loaded.path = mem_strdup(path);
     *plugin = loaded;
     return 0;
@@ -493,7 +464,7 @@ int plugin_load(
 
 int plugin_check(const char *file, char *error, size_t error_size)
 {
-    struct report report = { error, error_size, file };
+    struct report report = { error, error_size, file, find_loader(file) };
     struct out content = { 0 };
     int r = plugin_read_file(&report, &content);
     out_done(&content);
@@ -503,12 +474,12 @@ int plugin_check(const char *file, char *error, size_t error_size)
 int plugin_make_copy(
     struct plugin_copy *copy, const char *file, const char *dir, char *error, size_t error_size)
 {
-    struct report report = { error, error_size, file };
+    struct report report = { error, error_size, file, find_loader(file) };
     struct out content = { 0 };
     *copy = (struct plugin_copy){ 0 };
     int r = plugin_read_file(&report, &content);
     if (r == 0) {
-        copy->path = plugin_copy_path(dir, file, &content);
+        copy->path = plugin_copy_path(dir, report.loader, &content);
         r = plugin_write_copy(&report, dir, copy->path, &content, 0, &copy->created);
     }
     out_done(&content);
@@ -537,9 +508,8 @@ void plugin_remove_copies(const char *dir)
 
 void plugin_close(struct plugin *plugin)
 {
-    if (plugin->handle)
-        (void)dlclose(plugin->handle);
-    sql_module_close(plugin->script);
+    if (plugin->loader && plugin->handle)
+        plugin->loader->close(plugin->handle);
     arena_done(&plugin->declarations);
     mem_free(plugin->path);
     *plugin = (struct plugin){ 0 };

@@ -1,8 +1,6 @@
 /*
- * plugin.h - loads a plugin, which is a shared object on disk: checks the file, copies it, tries to
- * load it in a child process, and opens it with dlopen.
- *
- * A plugin can also be a script of SQL queries, in a file whose name ends with .sql.
+ * plugin.h - loads a plugin: checks its file, copies it, and lets the loader of this kind of file
+ * make a module from it (loader.h).
  *
  * The functions block: call them from a job of the work pool. Load one plugin at a time.
  */
@@ -14,7 +12,6 @@
 
 #include "processors/include/millrace/processor.h"
 #include "protocol/base/arena.h"
-#include "protocol/base/bytes.h"
 #include "protocol/base/check.h"
 
 enum {
@@ -28,15 +25,28 @@ struct plugin {
     int try_ms;
     const mr_module *module;   /* made by module_copy; valid until plugin_close */
     struct arena declarations; /* memory of `module` */
-    void *handle;
-    struct sql_module *script; /* in place of `handle`; or NULL */
-    char *path;                /* path of the private copy */
+    const struct loader *loader;
+    void *handle; /* of the loader; or NULL */
+    char *path;   /* of the private copy; or NULL */
 };
 
-/* Return whether a file of this name is a script. */
-bool plugin_is_script(const char *file);
+/* Return whether a file of this name must run in a worker process, unless it is trusted. */
+bool plugin_needs_isolation(const char *file);
 
-/* Copy `file` to `dir`/<hash of its content>.so and load the copy. Creates `dir` if it is missing.
+/* A module without a file, named "builtin:NAME". It is linked into the program, or a loader makes
+ * it from the text of a setting. */
+struct plugin_builtin {
+    const char *file;
+    const mr_module *const *modules; /* those in the program, with NULL at the end; or NULL */
+    const struct setting *settings;
+    size_t setting_count;
+};
+bool plugin_is_builtin(const char *file);
+/* Open it into a zeroed plugin. Returns 0, or -errno with a message in `error`. */
+int plugin_open_builtin(struct plugin *plugin, const struct plugin_builtin *builtin, char *error,
+    size_t error_size) MUST_CHECK;
+
+/* Copy `file` to `dir`/<hash of its content> and load the copy. Creates `dir` if it is missing.
  * `file` may already be such a copy. Returns 0, or -errno with a message in `error`. */
 int plugin_open(struct plugin *plugin, const char *file, const char *dir, char *error,
     size_t error_size) MUST_CHECK;
@@ -45,15 +55,14 @@ int plugin_open(struct plugin *plugin, const char *file, const char *dir, char *
  * -errno with a message in `error`. */
 int plugin_load(struct plugin *plugin, const char *path, const char *file, char *error,
     size_t error_size) MUST_CHECK;
-/* Check that `file` is a complete ELF shared object for this machine, without loading it. Returns
- * 0, or -errno with a message in `error`. */
+/* Check `file` without loading it. Returns 0, or -errno with a message in `error`. */
 int plugin_check(const char *file, char *error, size_t error_size) MUST_CHECK;
 /* The private copy of a plugin that runs in a worker process. */
 struct plugin_copy {
-    char *path; /* `dir`/<hash of its content>.so; the caller frees it with mem_free */
+    char *path; /* plugin_end_copy frees it */
     bool created;
 };
-/* Check the ELF file `file`, and copy it to `dir`, without loading it. Returns 0, or -errno with a
+/* Check `file`, and copy it to `dir`, without loading it. Returns 0, or -errno with a
  * message in `error`. */
 int plugin_make_copy(struct plugin_copy *copy, const char *file, const char *dir, char *error,
     size_t error_size) MUST_CHECK;
@@ -66,9 +75,5 @@ void plugin_remove_copies(const char *dir);
 /* Unload the plugin, but keep the copy on disk. None of the plugin's code may be running. Accepts a
  * zeroed struct. */
 void plugin_close(struct plugin *plugin);
-
-/* Return NULL if the bytes are a complete ELF shared object for this machine; otherwise return a
- * message that names the mistake. */
-const char *plugin_fault(struct bytes content);
 
 #endif

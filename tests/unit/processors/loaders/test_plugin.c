@@ -1,4 +1,4 @@
-/* Loading shared objects. Errors must be reported, and must not harm the process. */
+/* Loading plugins. Errors must be reported, and must not harm the process. */
 #include "processors/loaders/plugin.h"
 
 #include <errno.h>
@@ -8,6 +8,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "processors/loaders/loader.h"
+#include "processors/plugin/settings.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/random.h"
 #include "tests/test.h"
@@ -178,7 +180,8 @@ TEST(plugin, refuses_other_files)
     cr_assert_eq(try_open(&place, "/proc/self/exe", error), -ENOEXEC);
     struct out content = read_file(PLUGINS "/plugin_good.so");
     content.data[18] ^= 0x40; /* the ELF header field e_machine */
-    cr_assert(strstr(plugin_fault(bytes_of(content.data, content.len)), "another kind of machine"));
+    cr_assert(strstr(shared_object_loader.fault(bytes_of(content.data, content.len)),
+        "another kind of machine"));
     out_done(&content);
     end(&place);
 }
@@ -230,4 +233,42 @@ TEST(plugin, survives_damaged_files)
     cr_assert(outcomes[CRASHED_LATER] < 5, "%zu crashed after the trial", outcomes[CRASHED_LATER]);
     out_done(&content);
     end(&place);
+}
+
+#define SCRIPT "CREATE STREAM a (n BIGINT); CREATE STREAM b AS SELECT n FROM a;"
+
+TEST(plugin, the_suffix_chooses_the_loader)
+{
+    struct place place;
+    struct plugin plugin = { 0 };
+    char error[1024];
+    begin(&place);
+    write_file(place.file, SCRIPT, strlen(SCRIPT));
+    cr_assert_eq(try_open(&place, place.file, error), -ENOEXEC);
+    (void)snprintf(place.file, sizeof(place.file), "%s/made.so.SQL", place.base);
+    write_file(place.file, SCRIPT, strlen(SCRIPT));
+    cr_assert_eq(plugin_open(&plugin, place.file, place.dir, error, sizeof(error)), 0, "%s", error);
+    cr_assert_str_eq(plugin.module->processors[0]->name, "b");
+    cr_assert_str_eq(strrchr(plugin.path, '.'), ".sql");
+    cr_assert_not(plugin_needs_isolation(plugin.path));
+    cr_assert(plugin_needs_isolation("a.sql/b") && plugin_needs_isolation("a.so.1"));
+    plugin_close(&plugin);
+    end(&place);
+}
+
+TEST(plugin, a_setting_can_hold_the_text_of_a_module)
+{
+    const struct setting setting = { "sql", SCRIPT };
+    struct plugin_builtin builtin = { "builtin:sql", NULL, &setting, 1 };
+    struct plugin plugin = { 0 };
+    char error[1024];
+    cr_assert_eq(plugin_open_builtin(&plugin, &builtin, error, sizeof(error)), 0, "%s", error);
+    cr_assert_str_eq(plugin.module->processors[0]->name, "b");
+    plugin_close(&plugin);
+    builtin.setting_count = 0;
+    cr_assert_eq(plugin_open_builtin(&plugin, &builtin, error, sizeof(error)), -EINVAL);
+    cr_assert_str_eq(error, "builtin:sql needs the setting sql, a script of queries");
+    builtin.file = "builtin:so";
+    cr_assert_eq(plugin_open_builtin(&plugin, &builtin, error, sizeof(error)), -ENOENT);
+    cr_assert_str_eq(error, "there is no built-in module 'so'");
 }
