@@ -82,7 +82,7 @@ struct processors_load {
     const char *name;
     const struct setting *settings;
     size_t setting_count;
-    /* If a processor or a module is loaded under this name, stop it and continue in its place: with
+    /* If a processor or a module is loaded under this name, stop it and replace it, keeping
      * its settings (except for those above), its state and its positions. Without `replace`, the
      * request fails. */
     bool replace;

@@ -1,10 +1,9 @@
 /* Reads the rows of a processor, and sorts them by the tasks that get them. */
 #include "processors/engine/rescale/repartition_rows.h"
 
-#include "processors/engine/runner/runner.h"
-
 #include <errno.h>
 
+#include "processors/engine/runner/runner.h"
 #include "processors/state/store.h"
 #include "protocol/base/mem.h"
 
@@ -55,15 +54,15 @@ void rows_add_part(struct rows *rows, const struct rows_part *part)
     rows->parts[rows->part_count++] = *part;
 }
 
-/* ---- homes ----------------------------------------------------------------------------------- */
+/* ---- key hashes ------------------------------------------------------------------------------ */
 
-/* Return the home of a row, as hashes, or HOME_NONE. */
-static uint64_t row_home(
+/* Return the hashes of the record key to which a row belongs, or HOME_NONE. */
+static uint64_t row_hashes(
     const struct rows *rows, const struct rows_part *part, const struct record_view *record)
 {
-    uint64_t home = part->store == ROWS_INPUT ? HOME_ROW_KEY : home_of_record(record);
-    if (home != HOME_ROW_KEY)
-        return home;
+    uint64_t hashes = part->store == ROWS_INPUT ? HOME_ROW_KEY : home_of_record(record);
+    if (hashes != HOME_ROW_KEY)
+        return hashes;
     struct bytes key = part->store == ROWS_INPUT
                            ? record->key
                            : task_row_key(rows->task, part->store, record->key);
@@ -74,12 +73,12 @@ static int sample_row(
     struct rows *rows, const struct rows_part *part, const struct record_view *record)
 {
     int32_t partitions = part->store == ROWS_INPUT ? part->partitions : rows->from;
-    uint64_t home = row_home(rows, part, record);
-    if (home == HOME_NONE || partitions == 1)
+    uint64_t hashes = row_hashes(rows, part, record);
+    if (hashes == HOME_NONE || partitions == 1)
         return 0;
     rows->keys++;
     for (int i = 0; i < 2; i++)
-        rows->fits[i] += home_partition(home, (enum partitioner)i, partitions) == part->partition;
+        rows->fits[i] += home_partition(hashes, (enum partitioner)i, partitions) == part->partition;
     return 0;
 }
 
@@ -96,9 +95,9 @@ static int copy_row(
     struct rows *rows, const struct rows_part *part, const struct record_view *record)
 {
     int32_t task = part->partition;
-    uint64_t home = row_home(rows, part, record);
-    if (rows->moves && home != HOME_NONE)
-        task = home_partition(home, rows->partitioner, rows->to);
+    uint64_t hashes = row_hashes(rows, part, record);
+    if (rows->moves && hashes != HOME_NONE)
+        task = home_partition(hashes, rows->partitioner, rows->to);
     return outputs_append(&rows->outputs, part->store, task, record, CODEC_NONE, SIZE_MAX);
 }
 

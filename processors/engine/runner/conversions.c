@@ -2,7 +2,6 @@
 #include "processors/engine/runner/conversions.h"
 
 #include "processors/engine/runner/runner.h"
-
 #include "protocol/base/mem.h"
 
 /* Let compaction clean the changelogs in a checkpoint, or keep those whose old rows are needed.
