@@ -94,6 +94,7 @@ unit_tests = {
   'processors/engine/runner/globals': [engine_dep],
   'processors/engine/runner/queries': [engine_dep],
   'processors/engine/runner/restore': [engine_dep],
+  'processors/engine/runner/runner_events': [engine_dep],
   'processors/engine/runner/runner_inputs': [engine_dep],
   'processors/engine/runner/runner_state': [processors_dep],
   'processors/isolation/shared': [processors_dep],
