@@ -66,7 +66,6 @@ static bool may_on_user(const struct request *request, int32_t operation,
 
 /* The change that a request makes to a token. */
 struct token_change {
-    struct commit *commit; /* in flight, or NULL */
     struct uuid id;
     struct delegation_token token; /* of CreateDelegationToken */
     struct token_derivation *derivation;
@@ -81,14 +80,6 @@ static void change_cancel(struct request *request)
 {
     struct token_change *change = request->state;
     token_derivation_cancel(change->derivation);
-    commit_forget(change->commit);
-}
-
-static void change_committed(struct request *request)
-{
-    struct token_change *change = request->state;
-    change->commit = NULL;
-    request_finish(request);
 }
 
 static struct token_change *change_begin(struct request *request)
@@ -123,7 +114,7 @@ static int16_t change_commit(struct request *request, const struct delegation_to
     void (*again)(struct request *request))
 {
     struct token_change *change = request->state;
-    struct commit *commit = commit_create(request, change_committed);
+    struct commit *commit = commit_create(request);
     struct out value = { 0 };
     char id[UUID_TEXT_LEN + 1];
     uuid_text(change->id, id);
@@ -137,10 +128,8 @@ static int16_t change_commit(struct request *request, const struct delegation_to
         request_park(request, again);
         return 0;
     }
-    if (!status) {
+    if (!status)
         change_log(request, id, !token);
-        change->commit = commit;
-    }
     return request_error_of(status);
 }
 

@@ -159,41 +159,23 @@ void handle_describe_user_scram_credentials(struct request *request)
 
 /* ---- AlterUserScramCredentials ---- */
 
-struct alteration {
-    struct commit *commit;             /* in flight, or NULL */
-    struct credential_change *changes; /* one for each row of the response */
-};
-
-static void alter_cancel(struct request *request)
-{
-    struct alteration *alteration = request->state;
-    commit_forget(alteration->commit);
-}
-
-static void alter_committed(struct request *request)
-{
-    struct alteration *alteration = request->state;
-    alteration->commit = NULL;
-    request_finish(request);
-}
+/* request->state is an array of struct credential_change, one for each row of the response. */
 
 static void alter_attempt(struct request *request)
 {
     struct alter_user_scram_credentials_response *response = request->response;
-    struct alteration *alteration = request->state;
-    struct commit *commit = commit_create(request, alter_committed);
+    struct credential_change *changes = request->state;
+    struct commit *commit = commit_create(request);
     for (int32_t i = 0; i < response->results_count; i++) {
         struct alter_user_scram_credentials_response_result *row = &response->results[i];
         const char *why = NULL;
         if (row->error_code == KAFKA_ERROR_DUPLICATE_RESOURCE)
             continue;
-        row->error_code = credentials_change(
-            request->broker->storage, &commit->writes, &alteration->changes[i], &why);
+        row->error_code =
+            credentials_change(request->broker->storage, &commit->writes, &changes[i], &why);
         row->error_message = bytes_text_or_null(why);
     }
     int status = commit_run_or_park(commit, alter_attempt);
-    if (status > 0)
-        alteration->commit = commit;
     if (status >= 0)
         return;
     for (int32_t i = 0; i < response->results_count; i++)
@@ -218,10 +200,10 @@ static void alter_add(
     struct request *request, struct name_set *seen, const struct credential_change *change)
 {
     struct alter_user_scram_credentials_response *response = request->response;
-    struct alteration *alteration = request->state;
+    struct credential_change *changes = request->state;
     int32_t number;
     if (name_set_add(seen, change->name, response->results_count, &number, NULL)) {
-        alteration->changes[response->results_count] = *change;
+        changes[response->results_count] = *change;
         response->results[response->results_count++].user = change->name;
         return;
     }
@@ -236,22 +218,18 @@ void handle_alter_user_scram_credentials(struct request *request)
     struct alter_user_scram_credentials_response *response = request->response;
     int32_t count = body->deletions_count + body->upsertions_count;
     struct name_set seen;
-    struct alteration *alteration = request_alloc(request, sizeof(*alteration));
     response->results =
         response_array(request, &alter_user_scram_credentials_response_result_table, count);
-    if (!alteration || !response->results)
+    if (!response->results)
         return;
-    alteration->changes =
-        request_alloc(request, ((size_t)count + 1) * sizeof(*alteration->changes));
-    if (!alteration->changes)
+    request->state = request_alloc(request, ((size_t)count + 1) * sizeof(struct credential_change));
+    if (!request->state)
         return;
     if (name_set_init(&seen, &request->arena, (size_t)count,
             random_u64(request->broker->platform->random), false)) {
         request_fail(request, "AlterUserScramCredentials: the request has too many users");
         return;
     }
-    request->state = alteration;
-    request->cancel = alter_cancel;
     for (int32_t i = 0; i < body->deletions_count; i++)
         alter_add(request, &seen,
             &(struct credential_change){ .name = body->deletions[i].name,

@@ -145,47 +145,10 @@ void handle_describe_acls(struct request *request)
 
 /* ---- changes ---- */
 
-/* The write batch of a request in flight. */
-struct acl_change {
-    struct commit *commit; /* NULL: none */
-};
-
-static void change_cancel(struct request *request)
-{
-    struct acl_change *change = request->state;
-    commit_forget(change->commit);
-}
-
-static void change_committed(struct request *request)
-{
-    struct acl_change *change = request->state;
-    change->commit = NULL;
-    request_finish(request);
-}
-
-/* Write the changes and finish the request when they are durable. Returns an error if they cannot
- * be written; then the caller must finish it. If the log is full, `again` is called later. */
-static int change_commit(
-    struct request *request, struct commit *commit, void (*again)(struct request *request))
-{
-    struct acl_change *change = request->state;
-    int status = commit_run_or_park(commit, again);
-    if (status > 0)
-        change->commit = commit;
-    return status < 0 ? status : 0;
-}
-
-/* Return a text for the response after an error of change_commit, or NULL. */
+/* Return a text for the response after an error of commit_run_or_park, or NULL. */
 static const char *change_problem(int status)
 {
     return status == -EMSGSIZE ? STORED_RULES_TOO_MANY : NULL;
-}
-
-static bool change_begin(struct request *request)
-{
-    request->state = request_alloc(request, sizeof(struct acl_change));
-    request->cancel = change_cancel;
-    return request->state != NULL;
 }
 
 /* ---- CreateAcls ---- */
@@ -215,7 +178,7 @@ static void create_attempt(struct request *request)
     const struct create_acls_request *body = request->body;
     struct create_acls_response *response = request->response;
     const struct access_rules *rules = request->broker->access_rules;
-    struct commit *commit = commit_create(request, change_committed);
+    struct commit *commit = commit_create(request);
     size_t count = 0, bytes = 0;
     for (int32_t i = 0; i < body->creations_count; i++) {
         struct create_acls_response_acl_creation_result *result = &response->results[i];
@@ -233,8 +196,8 @@ static void create_attempt(struct request *request)
         if (!problem) /* also if the rule exists: the response waits until it is durable */
             stored_rules_put(&commit->writes, &rule, true);
     }
-    int status = change_commit(request, commit, create_attempt);
-    if (!status)
+    int status = commit_run_or_park(commit, create_attempt);
+    if (status >= 0)
         return;
     for (int32_t i = 0; i < response->results_count; i++) {
         if (response->results[i].error_code)
@@ -253,7 +216,7 @@ void handle_create_acls(struct request *request)
     struct bytes why;
     response->results = response_array(
         request, &create_acls_response_acl_creation_result_table, body->creations_count);
-    if (!response->results || !change_begin(request))
+    if (!response->results)
         return;
     response->results_count = body->creations_count;
     if (acls_may(request, OPERATION_ALTER, &code, &why)) {
@@ -345,7 +308,7 @@ static void delete_attempt(struct request *request)
 {
     const struct delete_acls_request *body = request->body;
     struct delete_acls_response *response = request->response;
-    struct commit *commit = commit_create(request, change_committed);
+    struct commit *commit = commit_create(request);
     for (int32_t i = 0; i < body->filters_count; i++) {
         struct access_filter filter = deletion_filter(&body->filters[i]);
         struct delete_acls_response_filter_result *result = &response->filter_results[i];
@@ -358,8 +321,8 @@ static void delete_attempt(struct request *request)
         }
     }
     request_depends(request, storage_appended_lsn(request->broker->storage));
-    int status = change_commit(request, commit, delete_attempt);
-    if (!status)
+    int status = commit_run_or_park(commit, delete_attempt);
+    if (status >= 0)
         return;
     for (int32_t i = 0; i < response->filter_results_count; i++) {
         response->filter_results[i].matching_acls_count = 0;
@@ -379,7 +342,7 @@ void handle_delete_acls(struct request *request)
     struct bytes why;
     response->filter_results =
         response_array(request, &delete_acls_response_filter_result_table, body->filters_count);
-    if (!response->filter_results || !change_begin(request))
+    if (!response->filter_results)
         return;
     response->filter_results_count = body->filters_count;
     if (acls_may(request, OPERATION_ALTER, &code, &why)) {

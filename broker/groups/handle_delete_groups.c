@@ -25,17 +25,6 @@
 #include "protocol/kafka/error.h"
 #include "protocol/kafka/messages.h"
 
-static void deletion_cancel(struct request *request)
-{
-    commit_forget(request->state);
-}
-
-static void deletion_committed(struct request *request)
-{
-    request->state = NULL;
-    request_finish(request);
-}
-
 /* Return the error code for a deletion whose write batch could not be committed. */
 static int16_t deletion_error_code(int status)
 {
@@ -63,11 +52,10 @@ static void delete_groups_attempt(struct request *request)
 {
     struct delete_groups_response *response = request->response;
     struct group_coordinator *coordinator = request->broker->groups;
-    struct commit *commit = commit_create(request, deletion_committed);
+    struct commit *commit = commit_create(request);
     for (int32_t i = 0; i < response->results_count; i++)
         response->results[i].error_code =
             delete_groups_add(request, commit, response->results[i].group_id);
-    request->state = NULL;
     int status = commit_run_or_park(commit, delete_groups_attempt);
     if (!status)
         return;
@@ -84,8 +72,6 @@ static void delete_groups_attempt(struct request *request)
         commit_forget(commit);
     if (status < 0 || MUTANT(DELETION_BEFORE_DURABLE))
         request_finish(request);
-    else
-        request->state = commit;
 }
 
 void handle_delete_groups(struct request *request)
@@ -106,7 +92,6 @@ void handle_delete_groups(struct request *request)
     for (int32_t i = 0; i < body->groups_names_count; i++)
         if (name_set_add(&seen, body->groups_names[i], i, &number, NULL))
             response->results[response->results_count++].group_id = body->groups_names[i];
-    request->cancel = deletion_cancel;
     delete_groups_attempt(request);
 }
 
@@ -166,17 +151,14 @@ static void offset_delete_attempt(struct request *request)
     struct offset_delete_response *response = request->response;
     struct group *group = group_for_response(request, body->group_id);
     int16_t fault = offset_delete_check_group(request, group);
-    request->state = NULL;
     if (fault) {
         offset_delete_refuse(request, fault);
         return;
     }
-    struct commit *commit = commit_create(request, deletion_committed);
+    struct commit *commit = commit_create(request);
     for (int32_t t = 0; t < response->topics_count; t++)
         offset_delete_topic(request, commit, group, &response->topics[t]);
     int status = commit_run_or_park(commit, offset_delete_attempt);
-    if (status > 0)
-        request->state = commit;
     if (status < 0)
         offset_delete_refuse(request, deletion_error_code(status));
 }
@@ -201,6 +183,5 @@ void handle_offset_delete(struct request *request)
         for (int32_t p = 0; p < rows->partitions_count; p++)
             rows->partitions[p].partition_index = body->topics[t].partitions[p].partition_index;
     }
-    request->cancel = deletion_cancel;
     offset_delete_attempt(request);
 }

@@ -187,17 +187,6 @@ static int16_t offset_commit_check(struct request *request, struct commit_part *
         part->group, &part->client, clock_monotonic_ns(request->broker->platform->clock));
 }
 
-static void offset_commit_cancel(struct request *request)
-{
-    commit_forget(request->state);
-}
-
-static void offset_commit_durable(struct request *request)
-{
-    request->cancel = NULL;
-    request_finish(request);
-}
-
 static void offset_commit_run(struct request *request, struct commit *commit)
 {
     int status = commit_run_or_park(commit, handle_offset_commit);
@@ -205,10 +194,6 @@ static void offset_commit_run(struct request *request, struct commit *commit)
         commit_forget(commit);
         request_finish(request);
         return;
-    }
-    if (status > 0) {
-        request->state = commit;
-        request->cancel = offset_commit_cancel;
     }
     if (status >= 0)
         return;
@@ -239,7 +224,7 @@ void handle_offset_commit(struct request *request)
         offset_commit_refuse(request, error);
         return;
     }
-    struct commit *commit = commit_create(request, offset_commit_durable);
+    struct commit *commit = commit_create(request);
     part.writes = &commit->writes;
     offset_commit_add(request, &part);
     offset_commit_run(request, commit);

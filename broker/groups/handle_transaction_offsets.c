@@ -193,17 +193,6 @@ static int16_t transaction_offsets_check(struct request *request, struct additio
     return code ? code : transaction_offsets_check_group(request, addition);
 }
 
-static void transaction_offsets_committed(struct request *request)
-{
-    request->cancel = NULL;
-    request_finish(request);
-}
-
-static void transaction_offsets_cancel(struct request *request)
-{
-    commit_forget(request->state);
-}
-
 static void transaction_offsets_commit(
     struct request *request, struct addition *addition, struct commit *commit)
 {
@@ -217,12 +206,9 @@ static void transaction_offsets_commit(
         return;
     }
     status = commit_run_or_park(commit, handle_txn_offset_commit);
-    if (status > 0) {
-        request->state = commit;
-        request->cancel = transaction_offsets_cancel;
+    if (status > 0)
         transaction_coordinator_apply(
             transactions, body->transactional_id, &addition->event, &addition->effects);
-    }
     if (status < 0)
         transaction_offsets_refuse(request, status == -EMSGSIZE
                                                 ? KAFKA_ERROR_INVALID_COMMIT_OFFSET_SIZE
@@ -246,7 +232,7 @@ void handle_txn_offset_commit(struct request *request)
         transaction_offsets_refuse(request, error);
         return;
     }
-    struct commit *commit = commit_create(request, transaction_offsets_committed);
+    struct commit *commit = commit_create(request);
     addition.writes = &commit->writes;
     transaction_offsets_add(request, &addition);
     if (addition.cost > 0) {

@@ -20,9 +20,10 @@ static void commit_done(struct write_batch *writes)
 {
     struct commit *commit = container_of(writes, struct commit, writes);
     struct request *request = commit->request;
-    void (*done)(struct request *) = commit->done;
+    void (*done)(struct request *) = commit->done ? commit->done : request_finish;
+    commit_forget(commit);
     commit_drop(commit);
-    if (request && done)
+    if (request)
         done(request);
 }
 
@@ -36,24 +37,33 @@ struct commit *commit_create_background(struct broker *broker)
     return commit;
 }
 
-struct commit *commit_create(struct request *request, void (*done)(struct request *request))
+struct commit *commit_create(struct request *request)
 {
     struct commit *commit = commit_create_background(request->broker);
     commit->request = request;
-    commit->done = done;
     return commit;
+}
+
+static void cancel_waiting(struct request *request)
+{
+    commit_forget(request->commit);
 }
 
 int commit_run(struct commit *commit)
 {
+    struct request *request = commit->request;
     int error = log_commit(commit->broker->storage, &commit->writes);
     if (error) {
         commit_drop(commit);
         return error;
     }
     list_append(&commit->broker->commits, &commit->link);
-    if (commit->request)
-        commit->request->committed = true;
+    if (request)
+        request->committed = true;
+    if (request && !commit->done) {
+        request->commit = commit;
+        request->cancel = cancel_waiting;
+    }
     return 0;
 }
 
@@ -76,6 +86,8 @@ void commit_forget(struct commit *commit)
 {
     if (!commit)
         return;
+    if (commit->request)
+        commit->request->commit = NULL;
     commit->request = NULL;
     list_remove(&commit->mine);
 }

@@ -4,9 +4,8 @@
  *
  *   create → fill commit->writes (write_batch_put, ...) → commit_run, or commit_drop
  *
- * A commit is freed when its write batch is done, or when commit_run returns an error. If the
- * request that waits for it is cancelled first, the request's handler calls commit_forget. Commits
- * in flight are in broker->commits. In a simulated crash their write batches are never done, and
+ * A commit is freed when its write batch is done, or when commit_run returns an error. Commits in
+ * flight are in broker->commits. In a simulated crash their write batches are never done, and
  * commits_destroy frees them.
  */
 #ifndef BROKER_PERSISTENCE_COMMIT_H
@@ -19,14 +18,16 @@ struct commit {
     struct write_batch writes;
     struct broker *broker;
     struct request *request; /* the request that waits for the commit, or NULL */
+    /* If set, it is called instead of request_finish, and the handler must call commit_forget when
+     * the request is cancelled. This is for a request with several commits. */
     void (*done)(struct request *request);
     struct list mine; /* in a list of the request's handler; removed before `done` is called */
     struct list link; /* in broker->commits */
 };
 
-/* Create an empty commit for which a request waits. `done` is called on the event loop's thread
- * when the write batch is as durable as its topics and acks require. */
-struct commit *commit_create(struct request *request, void (*done)(struct request *request));
+/* Create an empty commit that finishes the request when the write batch is as durable as its topics
+ * and acks require. A successful commit_run replaces the request's `cancel`. */
+struct commit *commit_create(struct request *request);
 /* Create an empty commit for which no request waits. */
 struct commit *commit_create_background(struct broker *broker);
 /* Pass the write batch to log_commit, and return its result. If that is 0, the commit exists at
@@ -34,15 +35,14 @@ struct commit *commit_create_background(struct broker *broker);
 int commit_run(struct commit *commit) MUST_CHECK;
 /* Run a commit for which a request waits. Returns
  *
- *   1    the write batch is in flight, and `done` will be called
+ *   1    the write batch is in flight, and the request waits for it
  *   0    the write batch was empty and the request is finished, or the write-ahead log is full and
  *        the request is parked until `again` is called. It may already be freed: return at once.
  *   < 0  another error of log_commit: set it in the response and finish the request */
 int commit_run_or_park(struct commit *commit, void (*again)(struct request *request)) MUST_CHECK;
 /* Free a commit that was not run. NULL is allowed. */
 void commit_drop(struct commit *commit);
-/* Detach the commit from its request, which was cancelled or does not wait. `done` will not be
- * called. NULL is allowed. */
+/* Detach the commit from its request, which was cancelled or does not wait. NULL is allowed. */
 void commit_forget(struct commit *commit);
 
 /* Free all commits in flight. Call it only if their write batches will never be done. */

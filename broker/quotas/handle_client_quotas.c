@@ -176,24 +176,6 @@ struct quota_change {
     struct quota_limits before, after;
 };
 
-struct alteration {
-    struct commit *commit; /* in flight, or NULL */
-    struct quota_change *changes;
-};
-
-static void alter_cancel(struct request *request)
-{
-    struct alteration *alteration = request->state;
-    commit_forget(alteration->commit);
-}
-
-static void alter_committed(struct request *request)
-{
-    struct alteration *alteration = request->state;
-    alteration->commit = NULL;
-    request_finish(request);
-}
-
 /* Compute the new limits of an entity. Returns NULL, or why the request is invalid; then the limits
  * stay. */
 static const char *alter_apply(struct quota_change *change)
@@ -224,9 +206,9 @@ static const char *alter_apply(struct quota_change *change)
 static void alter_compute(const struct request *request)
 {
     struct alter_client_quotas_response *response = request->response;
-    const struct alteration *alteration = request->state;
+    struct quota_change *changes = request->state;
     for (int32_t i = 0; i < response->entries_count; i++) {
-        struct quota_change *change = &alteration->changes[i];
+        struct quota_change *change = &changes[i];
         struct alter_client_quotas_response_entry_data *row = &response->entries[i];
         struct bytes value;
         if (!change->key.data)
@@ -248,11 +230,11 @@ static void alter_compute(const struct request *request)
 static void alter_put(const struct request *request, struct write_batch *writes)
 {
     struct alter_client_quotas_response *response = request->response;
-    const struct alteration *alteration = request->state;
+    struct quota_change *changes = request->state;
     size_t entities = store_size(request->broker->storage, STORE_QUOTA).entries;
     static const struct quota_limits none;
     for (int32_t row = 0; row < response->entries_count; row++) {
-        const struct quota_change *change = &alteration->changes[row];
+        const struct quota_change *change = &changes[row];
         if (!change->key.data || quota_limits_equal(&change->before, &change->after))
             continue;
         if (!change->exists && entities++ >= QUOTA_ENTITIES_MAX) {
@@ -272,16 +254,13 @@ static void alter_attempt(struct request *request)
 {
     const struct alter_client_quotas_request *body = request->body;
     struct alter_client_quotas_response *response = request->response;
-    struct alteration *alteration = request->state;
-    struct commit *commit = commit_create(request, alter_committed);
+    struct commit *commit = commit_create(request);
     alter_compute(request);
     if (!body->validate_only)
         alter_put(request, &commit->writes);
     int status = commit_run_or_park(commit, alter_attempt);
-    if (status > 0) {
-        alteration->commit = commit;
+    if (status > 0)
         quotas_changed(request->broker);
-    }
     if (status >= 0)
         return;
     for (int32_t row = 0; row < response->entries_count; row++)
@@ -357,14 +336,14 @@ static bool alter_create_rows(struct request *request, struct name_set *keys)
 {
     const struct alter_client_quotas_request *body = request->body;
     const struct alter_client_quotas_response *response = request->response;
-    struct alteration *alteration = request->state;
+    struct quota_change *changes = request->state;
     for (int32_t i = 0; i < body->entries_count; i++) {
         const struct alter_client_quotas_request_entry_data *entry = &body->entries[i];
-        struct quota_change *change = &alteration->changes[response->entries_count];
+        struct quota_change *change = &changes[response->entries_count];
         const char *why = alter_parse(request, entry, change);
         int32_t row = response->entries_count;
         if (!why && !name_set_add(keys, change->key, row, &row, NULL)) {
-            alteration->changes[row].repeated = true;
+            changes[row].repeated = true;
             continue;
         }
         if (!alter_add_row(request, entry, why ? KAFKA_ERROR_INVALID_REQUEST : 0, why))
@@ -391,25 +370,22 @@ void handle_alter_client_quotas(struct request *request)
     struct alter_client_quotas_response *response = request->response;
     size_t count = (size_t)body->entries_count;
     struct name_set keys;
-    struct alteration *alteration = request_alloc(request, sizeof(*alteration));
     response->entries = response_array(
         request, &alter_client_quotas_response_entry_data_table, body->entries_count);
-    if (!alteration || !response->entries)
+    if (!response->entries)
         return;
     if (!request_may_on_cluster(request, OPERATION_ALTER_CONFIGS)) {
         alter_refuse(request);
         return;
     }
-    alteration->changes = request_alloc(request, (count + 1) * sizeof(*alteration->changes));
-    if (!alteration->changes)
+    request->state = request_alloc(request, (count + 1) * sizeof(struct quota_change));
+    if (!request->state)
         return;
     if (name_set_init(
             &keys, &request->arena, count, random_u64(request->broker->platform->random), false)) {
         request_fail(request, "AlterClientQuotas: the request has too many entities");
         return;
     }
-    request->state = alteration;
-    request->cancel = alter_cancel;
     if (alter_create_rows(request, &keys))
         alter_attempt(request);
 }

@@ -24,17 +24,11 @@
 enum { OFFSET_ALL = -1 };
 
 struct deletion {
-    struct commit *commit;
-    int64_t *offsets; /* the new log start offset of each partition in the response */
+    struct commit *commit; /* while it is being filled */
+    int64_t *offsets;      /* the new log start offset of each partition in the response */
     struct log **logs;
     size_t row_count;
 };
-
-static void delete_records_cancel(struct request *request)
-{
-    struct deletion *deletion = request->state;
-    commit_forget(deletion->commit);
-}
 
 static void delete_records_fail_row(
     struct delete_records_response_partition_result *row, int16_t code)
@@ -120,20 +114,12 @@ static void delete_records_finish_row(struct request *request, size_t number, st
         row->low_watermark = deletion->logs[number]->start_offset;
 }
 
-static void delete_records_committed(struct request *request)
-{
-    struct deletion *deletion = request->state;
-    deletion->commit = NULL;
-    request_finish(request);
-}
-
 static void delete_records_attempt(struct request *request)
 {
     struct deletion *deletion = request->state;
-    struct commit *commit = deletion->commit = commit_create(request, delete_records_committed);
+    struct commit *commit = deletion->commit = commit_create(request);
     delete_records_each_row(request, delete_records_add_row, 0);
     bool any = commit->writes.put_count > 0;
-    deletion->commit = NULL;
     int status = 0;
     if (any)
         status = commit_run(commit);
@@ -144,9 +130,7 @@ static void delete_records_attempt(struct request *request)
         return;
     }
     delete_records_each_row(request, delete_records_finish_row, status);
-    if (any && !status)
-        deletion->commit = commit;
-    else
+    if (!any || status)
         request_finish(request);
 }
 
@@ -221,7 +205,6 @@ void handle_delete_records(struct request *request)
         return;
     }
     request->state = deletion;
-    request->cancel = delete_records_cancel;
     response->topics_count = body->topics_count;
     for (int32_t t = 0; t < body->topics_count; t++)
         if (!delete_records_add_topic(request, &seen, t))

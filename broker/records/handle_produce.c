@@ -672,7 +672,8 @@ static int produce_commit_batch(struct request *request)
     const struct produce_request *body = request->body;
     struct produce *produce = request->state;
     struct produce_part *chosen[APPENDS_MAX] = { NULL };
-    struct commit *commit = commit_create(request, produce_committed);
+    struct commit *commit = commit_create(request);
+    commit->done = produce_committed;
     size_t next = produce_fill_batch(request, commit, chosen);
     size_t count = commit->writes.append_count;
     struct transaction_join join;

@@ -30,6 +30,7 @@
 struct api;
 struct api_schema;
 struct broker;
+struct commit;
 struct connection;
 struct frame;
 
@@ -57,6 +58,7 @@ struct request {
     int32_t mutations;      /* partitions that count for the quota controller_mutation_rate */
     int32_t throttle_ms; /* the client is over a quota: do not read its connection for this time */
     void (*cancel)(struct request *request);
+    struct commit *commit; /* private to commit.c: the commit that will finish the request */
 
     /* private to connection.c and request.c */
     struct list link;     /* in connection->requests */

@@ -208,17 +208,6 @@ void handle_describe_share_group_offsets(struct request *request)
 
 /* ---- AlterShareGroupOffsets and DeleteShareGroupOffsets -------------------------------------- */
 
-static void share_offsets_cancel(struct request *request)
-{
-    commit_forget(request->state);
-}
-
-static void share_offsets_committed(struct request *request)
-{
-    request->state = NULL;
-    request_finish(request);
-}
-
 /* Creates the share group if no group of any kind has the id. Returns a Kafka error code. */
 static int16_t share_group_ensure(struct request *request, struct bytes id)
 {
@@ -252,13 +241,12 @@ static bool share_offsets_check_group(struct request *request, int32_t operation
 }
 
 /* Commits the write batch. Returns true if the commit has started: *ret_lsn is then the end of the
- * write batch in the log, and share_offsets_committed will finish the request. Returns false if the
+ * write batch in the log, and the commit will finish the request. Returns false if the
  * request was finished, or was parked and `attempt` will run again. */
 static bool share_offsets_commit(struct request *request, struct commit *commit,
     void (*attempt)(struct request *request), int16_t *response_code, int32_t *response_rows,
     uint64_t *ret_lsn)
 {
-    request->state = NULL;
     int status = commit_run_or_park(commit, attempt);
     if (!status)
         return false;
@@ -269,7 +257,6 @@ static bool share_offsets_commit(struct request *request, struct commit *commit,
         return false;
     }
     *ret_lsn = commit->writes.end_lsn;
-    request->state = commit;
     return true;
 }
 
@@ -279,7 +266,7 @@ static void alter_offsets_attempt(struct request *request)
 {
     const struct alter_share_group_offsets_request *body = request->body;
     struct alter_share_group_offsets_response *response = request->response;
-    struct commit *commit = commit_create(request, share_offsets_committed);
+    struct commit *commit = commit_create(request);
     uint64_t lsn;
     for (int32_t t = 0; t < body->topics_count; t++) {
         const struct topic *topic;
@@ -340,7 +327,6 @@ void handle_alter_share_group_offsets(struct request *request)
             rows->partitions[rows->partitions_count++].partition_index =
                 body->topics[t].partitions[p].partition_index;
     }
-    request->cancel = share_offsets_cancel;
     alter_offsets_attempt(request);
 }
 
@@ -368,7 +354,7 @@ static void delete_offsets_attempt(struct request *request)
     const struct delete_share_group_offsets_request *body = request->body;
     struct delete_share_group_offsets_response *response = request->response;
     struct share_coordinator *shares = request->broker->shares;
-    struct commit *commit = commit_create(request, share_offsets_committed);
+    struct commit *commit = commit_create(request);
     uint64_t lsn;
     for (int32_t t = 0; t < response->responses_count; t++) {
         struct delete_share_group_offsets_response_topic *row = &response->responses[t];
@@ -411,6 +397,5 @@ void handle_delete_share_group_offsets(struct request *request)
         return;
     for (int32_t t = 0; t < body->topics_count; t++)
         response->responses[response->responses_count++].topic_name = body->topics[t].topic_name;
-    request->cancel = share_offsets_cancel;
     delete_offsets_attempt(request);
 }

@@ -85,7 +85,7 @@ static int16_t create_topics_append(
     struct request *request = creation->request;
     struct broker *broker = request->broker;
     if (!creation->commit)
-        creation->commit = commit_create(request, creation->done);
+        creation->commit = commit_create(request);
     topic->id = uuid_random(broker->platform->random);
     int error = write_batch_create_topic(&creation->commit->writes, broker->storage, topic->name,
         &topic->id, topic->partitions, topic->entries, topic->entry_count);

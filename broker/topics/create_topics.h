@@ -25,7 +25,7 @@ struct new_topic {
     struct uuid id; /* set by create_topics_add; zero with validate_only */
 };
 
-/* The topics that one request creates. The caller sets request, validate_only, topics_max and done,
+/* The topics that one request creates. The caller sets request, validate_only and topics_max,
  * and zeroes the rest. If a handler runs again later, it must start with a new struct, since other
  * topics may have been created meanwhile. */
 struct create_topics {
@@ -34,9 +34,8 @@ struct create_topics {
     bool validate_only;     /* check the topics, add nothing to the write batch */
     struct name_set folded; /* all names with '.' or '_'; both characters count as equal */
     bool folded_ready;
-    size_t topics_max;                     /* maximum number of create_topics_add calls */
-    int64_t partitions;                    /* number of partitions in the topics added so far */
-    void (*done)(struct request *request); /* called when the write batch is durable */
+    size_t topics_max;  /* maximum number of create_topics_add calls */
+    int64_t partitions; /* number of partitions in the topics added so far */
 };
 
 /* Adds one topic to the write batch. Sets `ret_code` to 0, or to a Kafka error code and

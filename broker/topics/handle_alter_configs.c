@@ -60,7 +60,7 @@ struct alter {
     int32_t count;
     bool replace; /* AlterConfigs: delete the values that have no edit */
     bool validate_only;
-    struct commit *commit; /* write batch that is being filled or is not durable yet; or NULL */
+    struct commit *commit; /* write batch that is being filled, or NULL */
     bool brokers;          /* the write batch changes values of a broker */
     int32_t log_level;     /* the new log level; -1: unchanged */
 };
@@ -534,19 +534,12 @@ static bool alter_resource(struct request *request, struct target *target)
 
 /* ---- the request --------------------------------------------------------------------------- */
 
-static void alter_committed(struct request *request)
-{
-    struct alter *alter = request->state;
-    alter->commit = NULL;
-    request_finish(request);
-}
-
 /* Returns the write batch to which the request adds its changes. The first call creates it. */
 static struct commit *alter_commit(struct request *request)
 {
     struct alter *alter = request->state;
     if (!alter->commit)
-        alter->commit = commit_create(request, alter_committed);
+        alter->commit = commit_create(request);
     return alter->commit;
 }
 
@@ -581,12 +574,6 @@ static bool alter_target(struct request *request, struct target *target)
     return true;
 }
 
-static void alter_cancel(struct request *request)
-{
-    struct alter *alter = request->state;
-    commit_forget(alter->commit);
-}
-
 static void alter_attempt(struct request *request)
 {
     struct alter *alter = request->state;
@@ -597,27 +584,21 @@ static void alter_attempt(struct request *request)
     for (int32_t i = 0; i < alter->count; i++) {
         if (!alter_target(request, &alter->targets[i])) {
             commit_drop(alter->commit);
-            alter->commit = NULL;
             return;
         }
     }
     if (alter->log_level >= 0)
         dynamic_config_set_log_level(dynamic, alter->log_level);
     struct commit *commit = alter->commit;
-    alter->commit = NULL;
     if (!commit) {
         request_finish(request);
         return;
     }
     int status = commit_run_or_park(commit, alter_attempt);
-    if (status > 0) {
-        alter->commit = commit;
-        if (alter->brokers) {
-            const struct broker *broker = request->broker;
-            dynamic_config_changed(dynamic);
-            broker_config_each_secret_path(
-                broker->config, processors_hide_path, broker->processors);
-        }
+    if (status > 0 && alter->brokers) {
+        const struct broker *broker = request->broker;
+        dynamic_config_changed(dynamic);
+        broker_config_each_secret_path(broker->config, processors_hide_path, broker->processors);
     }
     if (status >= 0)
         return;
@@ -707,7 +688,6 @@ static struct alter *alter_create(struct request *request, int32_t count, bool v
     alter->count = count;
     alter->validate_only = validate_only;
     request->state = alter;
-    request->cancel = alter_cancel;
     return alter;
 }
 

@@ -54,18 +54,11 @@ enum duplicate {
 /* State of a CreateTopics, DeleteTopics or CreatePartitions request. */
 struct topic_rows {
     struct name_set names; /* from topic names to the indexes of their rows */
-    struct commit *commit; /* write batch that is not durable yet */
     int32_t count;
     /* enum duplicate for each row of the response; in DeleteTopics, for each entry of the
      * request */
     uint8_t *duplicates;
 };
-
-static void topics_cancel(struct request *request)
-{
-    struct topic_rows *rows = request->state;
-    commit_forget(rows->commit);
-}
 
 /* Creates the state of the request, with room for `count` topics, in request->state. Returns NULL
  * if the request has failed. */
@@ -83,15 +76,7 @@ static struct topic_rows *topics_create_rows(struct request *request, int32_t co
         return NULL;
     }
     request->state = rows;
-    request->cancel = topics_cancel;
     return rows;
-}
-
-static void topics_committed(struct request *request)
-{
-    struct topic_rows *rows = request->state;
-    rows->commit = NULL;
-    request_finish(request);
 }
 
 /* Commits the write batch, and finishes the request when it is durable. If `commit` is NULL,
@@ -101,15 +86,12 @@ static void topics_committed(struct request *request)
 static int topics_commit(
     struct request *request, struct commit *commit, void (*attempt)(struct request *request))
 {
-    struct topic_rows *rows = request->state;
     if (!commit) {
         request_finish(request);
         return 0;
     }
     int error = commit_run(commit);
-    if (!error) {
-        rows->commit = commit;
-    } else if (error == -EAGAIN) {
+    if (error == -EAGAIN) {
         quotas_restart_mutations(request);
         request_park(request, attempt);
     }
@@ -361,10 +343,9 @@ static void create_topics_attempt(struct request *request)
     const struct create_topics_request *body = request->body;
     struct create_topics_response *response = request->response;
     struct topic_rows *rows = request->state;
-    struct create_topics creation = { .request = request,
-        .validate_only = body->validate_only,
-        .topics_max = (size_t)rows->count,
-        .done = topics_committed };
+    struct create_topics creation = {
+        .request = request, .validate_only = body->validate_only, .topics_max = (size_t)rows->count
+    };
     for (int32_t i = 0; i < body->topics_count; i++) {
         int32_t row = name_set_find(&rows->names, body->topics[i].name, NULL);
         if (rows->duplicates[row])
@@ -562,7 +543,7 @@ static void delete_topics_attempt(struct request *request)
 {
     struct topic_rows *rows = request->state;
     struct delete_topics_response *response = request->response;
-    struct commit *commit = commit_create(request, topics_committed);
+    struct commit *commit = commit_create(request);
     bool any = false;
     response->responses_count = 0;
     for (int32_t i = 0; i < rows->count; i++) {
@@ -678,7 +659,7 @@ static void create_partitions_attempt(struct request *request)
     struct create_partitions_response *response = request->response;
     struct topic_rows *rows = request->state;
     struct broker *broker = request->broker;
-    struct commit *commit = commit_create(request, topics_committed);
+    struct commit *commit = commit_create(request);
     int64_t partitions = 0;
     for (int32_t i = 0; i < body->topics_count; i++) {
         int32_t row = name_set_find(&rows->names, body->topics[i].name, NULL);

@@ -391,17 +391,6 @@ static bool markers_refuse(struct request *request, int16_t code)
     return true;
 }
 
-static void markers_done(struct request *request)
-{
-    request->cancel = NULL;
-    request_finish(request);
-}
-
-static void markers_cancel(struct request *request)
-{
-    commit_forget(request->state);
-}
-
 /* Adds the accepted markers to the write batch, and fills the response. `batches` has an element
  * for the bytes of each marker. Returns false if the request has failed. */
 static bool markers_fill(struct request *request, struct write_batch *writes, struct out *batches)
@@ -427,10 +416,6 @@ static bool markers_fill(struct request *request, struct write_batch *writes, st
 static void markers_run(struct request *request, struct commit *commit)
 {
     int status = commit_run_or_park(commit, handle_write_txn_markers);
-    if (status > 0) {
-        request->state = commit;
-        request->cancel = markers_cancel;
-    }
     if (status >= 0)
         return;
     markers_fail(request->response, request_error_of(status));
@@ -453,7 +438,7 @@ void handle_write_txn_markers(struct request *request)
     }
     int32_t count = body->markers_count; /* the request may be freed before this function ends */
     struct out *batches = mem_zalloc((size_t)count + 1, sizeof(*batches));
-    struct commit *commit = commit_create(request, markers_done);
+    struct commit *commit = commit_create(request);
     bool filled = markers_fill(request, &commit->writes, batches);
     if (filled)
         markers_run(request, commit);
