@@ -43,9 +43,9 @@ struct bench_settings {
 struct leader {
     int32_t id;
     char *address;       /* HOST:PORT */
-    int32_t *partitions; /* their indices */
+    int32_t *partitions; /* the ids of the partitions that it leads */
     size_t count, capacity;
-    size_t next; /* counts the batches that were sent to it */
+    size_t next; /* number of batches sent to it; selects the next partition */
 };
 
 struct bench_partition {
@@ -53,7 +53,7 @@ struct bench_partition {
     int64_t position;   /* the next offset to fetch */
 };
 
-/* A produce request for which the response is missing. */
+/* A produce request that waits for its response. */
 struct pending {
     int64_t due;
     const struct prebuilt *request;
@@ -143,7 +143,7 @@ struct bench {
     int64_t batches_due, batches_sent; /* `batches_due` is used only with a rate */
     int64_t in_flight;
     bool stopped;            /* no more batches are sent */
-    int64_t offsets_fetched; /* also counts records of others, and gaps */
+    int64_t offsets_fetched; /* includes other producers' records, and gaps */
 
     /* the results */
     struct counters total; /* since the start, with the warm-up */

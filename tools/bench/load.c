@@ -1,9 +1,10 @@
 /*
  * The event loop of the load. See bench.h.
  *
- * At a fixed rate, batch number n is due at start + n * (time per batch) and belongs to producer
- * n % producer_count. A producer that has no room sends it later, but its latency counts from the
- * time at which it was due. So a broker that stalls cannot hide the stall by delaying requests.
+ * At a fixed rate, batch number n is due at start + n * (time per batch) and belongs to producer n
+ * % producer_count. A producer with too many requests in flight sends it later, but its latency
+ * counts from the time at which it was due. So a broker that stalls cannot hide the stall by
+ * delaying requests.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -197,7 +198,7 @@ static bool handle_time(struct loop *loop)
         next = int64_min(next, loop->stop_at);
     if (!bench->stopped && settings->rate && bench->batches_due < bench->batch_limit)
         next = int64_min(next, producer_due(bench, bench->batches_due) + 1);
-    if (next != loop->timer_at) { /* this also clears an expiry */
+    if (next != loop->timer_at) { /* setting the timer also clears its expiry */
         struct itimerspec when = { .it_value = { next / NS_PER_S, next % NS_PER_S } };
         CHECK(timerfd_settime(loop->timer, TFD_TIMER_ABSTIME, &when, NULL) == 0);
         loop->timer_at = next;
@@ -232,7 +233,7 @@ static bool handle_events(struct loop *loop)
         if (events[i].data.ptr == &loop->timer)
             continue;
         if (events[i].data.ptr == &bench->interrupt) {
-            (void)interrupt_happened(&bench->interrupt); /* takes the signal */
+            (void)interrupt_happened(&bench->interrupt); /* consumes the signal */
             return bench_fail(bench, EXIT_INTERRUPTED, "interrupted");
         }
         struct bench_client *client = events[i].data.ptr;
@@ -326,7 +327,7 @@ void load_run(struct bench *bench)
         while (!bench->exit_code && handle_time(&loop) && !is_finished(&loop))
             (void)handle_events(&loop);
         if (!bench->exit_code && bench->produces && !bench->acks)
-            check_stored(bench, end_before); /* the time until then belongs to the run */
+            check_stored(bench, end_before); /* this wait counts as part of the run */
         report_interval(bench);
         check_result(bench);
         if (!bench->exit_code && bench->produces && bench->acks)

@@ -19,7 +19,7 @@ static bool is_known(const char *key)
     return false;
 }
 
-/* Replace librdkafka's second name for the mechanism. */
+/* Map librdkafka's alias of the key for the SASL mechanism to one name. */
 static void normalize_key(char *key)
 {
     if (strcmp(key, "sasl.mechanisms") == 0)

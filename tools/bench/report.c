@@ -59,7 +59,7 @@ static double milliseconds(int64_t ns)
     return (double)ns / 1e6;
 }
 
-/* Return the traffic to which the CPU time is related. */
+/* Return the traffic by which the CPU time is divided. */
 static const struct bench_traffic *main_traffic(
     const struct bench *bench, const struct counters *counters)
 {

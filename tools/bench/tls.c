@@ -151,7 +151,8 @@ static int failure(SSL *session)
     return -EKEYREJECTED;
 }
 
-/* Send one record. After -EAGAIN the next call begins with the same bytes, as OpenSSL requires. */
+/* Send one TLS record. After -EAGAIN the next call begins with the same bytes, as OpenSSL
+ * requires. */
 static ssize_t send_record(void *session, const struct iovec *vectors, size_t count)
 {
     uint8_t record[RECORD];
@@ -164,7 +165,7 @@ static ssize_t send_record(void *session, const struct iovec *vectors, size_t co
     return SSL_write_ex(session, record, len, &sent) ? (ssize_t)sent : failure(session);
 }
 
-/* Receive whole records only, because bytes that stay in OpenSSL would cause no event. */
+/* Receive whole TLS records only: bytes left in the buffer of OpenSSL would not wake up epoll. */
 static ssize_t receive_records(void *session, uint8_t *to, size_t room)
 {
     size_t total = 0;

@@ -18,7 +18,7 @@
 #include "protocol/base/check.h"
 
 enum {
-    EXIT_DONE = 0,          /* done */
+    EXIT_DONE = 0,          /* success */
     EXIT_FAILED = 1,        /* failed; stderr gives the reason */
     EXIT_USAGE = 2,         /* wrong command line; nothing was done */
     EXIT_UNREACHABLE = 3,   /* no broker answered in time */

@@ -18,7 +18,7 @@ struct control_socket {
     const char *socket; /* path of the control socket */
     /* limit of each wait: to connect, to send, to receive more bytes; 0: no limit */
     int64_t timeout_s;
-    /* Wait until the socket `fd` is readable. Returns false to give the request up. May be NULL. */
+    /* Wait until the socket `fd` is readable. Returns false to cancel the request. May be NULL. */
     bool (*wait)(void *context, int fd);
     void *context;                  /* of `wait` */
     char error[CONTROL_ERROR_SIZE]; /* message after an error */
@@ -39,7 +39,7 @@ int control_request(struct control_socket *control, const char *method, const ch
 
 /* The same, but return the JSON as text, so that its numbers keep all digits. After EXIT_FAILED,
  * *ret has the response with the error, if there is one. Further result:
- *   EXIT_INTERRUPTED  `wait` returned false before the response; the broker gives the request up */
+ *   EXIT_INTERRUPTED  `wait` returned false before the response; the broker cancels the request */
 int control_request_text(struct control_socket *control, const char *method, const char *path,
     json_t *body, struct out *ret) MUST_CHECK;
 

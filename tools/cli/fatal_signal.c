@@ -28,7 +28,7 @@ void fatal_signal_watch(void (*last)(void *context, int signal), void *context)
 {
     static const int numbers[] = { SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGABRT, SIGINT, SIGTERM,
         SIGHUP, SIGQUIT };
-    /* The stack of the process may be used up. */
+    /* Use an alternate stack, because the signal may come from a stack overflow. */
     stack_t stack = { .ss_size = (size_t)SIGSTKSZ };
     stack.ss_sp = mem_alloc(stack.ss_size);
     watch.last = last;

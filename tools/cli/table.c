@@ -135,7 +135,7 @@ static void print_row(
 }
 
 /* Make the widest left-aligned columns narrower until the table fits into `limit` columns. No
- * column gets narrower than its head. */
+ * column gets narrower than its title. */
 static void fit_widths(const struct table *table, struct layout *layout, size_t limit)
 {
     size_t sum = COLUMN_GAP * (table->columns - 1);

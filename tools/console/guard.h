@@ -16,7 +16,7 @@ struct guard {
     const char *given;              /* the host as --listen names it */
     char numeric[INET6_ADDRSTRLEN]; /* the numeric address */
     unsigned port;
-    bool everywhere; /* the address is 0.0.0.0 or ::, so each numeric address is its own */
+    bool everywhere; /* the address is 0.0.0.0 or ::, so any numeric address may name it */
     bool local;      /* a loopback address: other machines cannot reach it */
 };
 

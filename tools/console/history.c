@@ -110,7 +110,7 @@ static const struct history_series *find(const struct history *history, const ch
     return found ? *found : NULL;
 }
 
-/* Return the growth per second from sample `from` to sample `to`, or -1. */
+/* Return the rate per second from sample `from` to sample `to`, or -1. */
 static double rate_between(
     const struct history *history, const struct history_series *series, size_t from, size_t to)
 {

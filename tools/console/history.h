@@ -1,9 +1,8 @@
 /*
- * history.h - the last 10 minutes of numbers that have names, such as the end offsets of topics.
+ * history.h - time series of the last 10 minutes, such as the end offsets of topics.
  *
  * All numbers of a sample have the same time. The memory has a limit: HISTORY_SAMPLES numbers for
- * each of at most HISTORY_SERIES_MAX names. A name that a sample does not have any more is
- * forgotten.
+ * each of at most HISTORY_SERIES_MAX names. A series is dropped when a sample lacks its name.
  */
 #ifndef CONSOLE_HISTORY_H
 #define CONSOLE_HISTORY_H
@@ -56,7 +55,7 @@ void history_add(
 double history_rate(struct history *history, const char *name, int64_t now_ms);
 /* Return [[time, number],...], the oldest first. */
 json_t *history_values(struct history *history, const char *name, int64_t now_ms);
-/* Return [[time, growth per second],...]. Samples after which the number became smaller are left
+/* Return [[time, rate per second],...]. Samples after which the number became smaller are left
  * out. */
 json_t *history_rates(struct history *history, const char *name, int64_t now_ms);
 

@@ -20,7 +20,7 @@ struct sampler {
 
 /* Start the thread. Returns 0 or an errno. */
 int sampler_start(struct console *console) MUST_CHECK;
-/* Tell the thread that a page is open. */
+/* Record that a page is open. */
 void sampler_asked(struct sampler *sampler);
 
 #endif

@@ -56,7 +56,7 @@ static int connect_to(const char *host, uint16_t port, int timeout_ms)
         fd = socket(one->ai_family, one->ai_socktype | SOCK_CLOEXEC, one->ai_protocol);
         if (fd < 0)
             continue;
-        /* The limit for sending also applies to connect. */
+        /* SO_SNDTIMEO also limits connect. */
         (void)setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof(limit));
         (void)setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit));
         if (connect(fd, one->ai_addr, one->ai_addrlen) < 0) {

@@ -167,7 +167,8 @@ int session_preset(
     return session_set(session->common, conf, key, value);
 }
 
-/* Return whether `value` is a preset of the table: then its option was not given. */
+/* Return whether `value` points to a default in the table, which means that its option was not
+ * given. */
 static bool is_preset(const struct option *options, const char *value)
 {
     for (; options->name; options++)

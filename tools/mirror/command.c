@@ -1,4 +1,4 @@
-/* command.c - the options of `millrace mirror`, its rounds, and the new start after an error. */
+/* command.c - the options of `millrace mirror`, its rounds, and the restart after an error. */
 #include "tools/mirror/command.h"
 
 #include <inttypes.h>
@@ -13,7 +13,7 @@ enum {
     TOPICS_MAX = 10000,
     MESSAGE_SIZE = 1024,
     RETRY_MS = 500,
-    FAILURES_MAX = 20, /* in a row, of clusters that answer */
+    FAILURES_MAX = 20, /* consecutive failures, not counting unreachable clusters */
 };
 
 #define FIELD(member) offsetof(struct mirror_settings, member)

@@ -15,13 +15,13 @@
 enum {
     ROUND_MS = 500,
     POLL_MS = 20,
-    POLL_EVERY = 256, /* records between two looks at the delivery reports */
+    POLL_EVERY = 256, /* records between two polls for delivery reports */
     ABORT_MS = 1000,
 };
 
 /* ---- errors ---------------------------------------------------------------------------------- */
 
-/* Return whether the same error would follow a new start. */
+/* Return whether a restart would fail with the same error. */
 static bool is_lasting(rd_kafka_resp_err_t error)
 {
     return error == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE ||
@@ -74,7 +74,7 @@ static void delivered(rd_kafka_t *rk, const rd_kafka_message_t *message, void *o
 
 /* ---- opening and closing --------------------------------------------------------------------- */
 
-/* Return a number for the topics and processors of the command line, in any order. */
+/* Return a hash of the topics and processors of the command line that ignores their order. */
 static uint64_t hash_names(const struct mirror_settings *settings)
 {
     const struct texts *lists[] = { &settings->common.settings.arguments, &settings->processors };
@@ -274,7 +274,7 @@ int copy_commit(struct mirror *mirror)
 
 /* ---- reading --------------------------------------------------------------------------------- */
 
-bool copy_is_statement(const rd_kafka_message_t *message)
+bool copy_is_watermark(const rd_kafka_message_t *message)
 {
     rd_kafka_headers_t *headers;
     const char *name;
@@ -311,7 +311,7 @@ static int take_message(
         return EXIT_FAILED;
     }
     partition->next = message->offset + !at_end;
-    if (at_end || copy_is_statement(message))
+    if (at_end || copy_is_watermark(message))
         return EXIT_DONE;
     return partition->diverged ? progress_refuse(mirror, partition)
                                : send_copy(mirror, partition, message);
@@ -338,7 +338,7 @@ int copy_round(struct mirror *mirror, bool hurry)
     }
     struct session *idle[] = { &mirror->reader, &mirror->source.admin, &mirror->source.scanner,
         &mirror->target.admin, &mirror->target.scanner };
-    for (size_t i = 0; i < ARRAY_COUNT(idle); i++) /* takes their queued connection errors */
+    for (size_t i = 0; i < ARRAY_COUNT(idle); i++) /* drains their queued connection errors */
         (void)rd_kafka_poll(idle[i]->rk, 0);
     return code ? code : copy_commit(mirror);
 }

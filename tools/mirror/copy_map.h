@@ -27,7 +27,8 @@ struct offset_run {
 struct copy_map {
     struct offset_run *runs; /* ascending on both sides */
     size_t count, capacity;
-    /* Raised when the topic was created again on one side. Runs of lower generations are void. */
+    /* Raised when the topic was created again on one side. Runs of lower generations are
+     * ignored. */
     int64_t generation;
 };
 void copy_map_done(struct copy_map *map);

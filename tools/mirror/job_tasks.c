@@ -136,7 +136,7 @@ static int read_newest(
     return code;
 }
 
-/* Let the offsets that a tool has set for the group take the place of the saved positions. */
+/* Replace the saved positions by the offsets that a tool has set for the group. */
 static void apply_offsets(struct saved_task *saved, const rd_kafka_topic_partition_list_t *offsets)
 {
     for (int i = 0; i < offsets->cnt; i++) {

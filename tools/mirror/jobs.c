@@ -1,9 +1,9 @@
 /*
  * jobs.c - decides when processors move, and translates the offsets of their saved tasks.
  *
- * Saved tasks fit the copied topics if they were the same before the mirror asked for the ends of
- * the source and after it has copied up to these ends. All processors move together, because one of
- * them may write the input of another.
+ * The mirror reads the saved tasks, gets the end offsets of the source, copies up to them, and
+ * reads the tasks again. If the tasks have not changed, they match the copied topics. All
+ * processors move together, because one of them may write the input of another.
  */
 #include "protocol/base/mem.h"
 #include "tools/mirror/mirror.h"

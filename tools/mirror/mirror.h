@@ -1,13 +1,13 @@
 /*
  * mirror.h - what the files of `millrace mirror` share.
  *
- * The mirror keeps nothing but what the two clusters have. Each transaction of the target holds
+ * The mirror keeps all its state in the two clusters. Each transaction of the target holds
  * copied records together with progress records (copy_map.h). After any error, the mirror closes
  * all clients and starts again from these, as it does after a crash.
  *
- * It works in rounds: look whether the processors have stopped, ask for the ends of the source,
- * and copy in one transaction. If the copy has reached these ends, translate the offsets of groups
- * and move the stopped processors.
+ * It works in rounds: check whether the processors have stopped, get the end offsets of the source,
+ * and copy in one transaction. If the copy has reached these offsets, translate the offsets of
+ * groups and move the stopped processors.
  *
  * Functions that return int return an exit code, and have printed a message unless it is EXIT_DONE.
  */
@@ -44,7 +44,7 @@ struct mirror_partition {
     struct copy_map map;      /* of the committed copies */
     struct copy_map pending;  /* of the copies in the open transaction */
     int64_t next;             /* the next offset to read at the source */
-    int64_t end;              /* the end of the source when it was last asked */
+    int64_t end;              /* the end offset at the source, from topics_ask_ends */
     int64_t target_next;      /* the offset that the next copy must get */
     int64_t target_delivered; /* the offset that the next delivery report must have */
     bool diverged;            /* the target has records that the source does not have */
@@ -54,7 +54,7 @@ struct mirror_partition {
 
 enum topic_role {
     TOPIC_NAMED,
-    TOPIC_OF_JOB, /* an input or the dead letters */
+    TOPIC_OF_JOB, /* an input or the dead-letter topic of a processor */
     /* The tasks delete the records of these that they no longer need. */
     TOPIC_REPARTITION,
     TOPIC_CHANGELOG,
@@ -96,7 +96,7 @@ struct mirror {
     int64_t batch_size; /* all topics of the target accept record batches of this size */
     bool in_transaction;
     rd_kafka_resp_err_t delivery_error;       /* the first one */
-    const struct mirror_partition *disturbed; /* a copy has got an unexpected offset there */
+    const struct mirror_partition *disturbed; /* where a copy got an unexpected offset */
     bool jobs_moved;
     bool refused;    /* starting again can't help */
     uint64_t copied; /* records in committed transactions */
@@ -153,8 +153,8 @@ struct mirror_partition *topics_next(
     const struct mirror *mirror, const struct mirror_partition *after);
 /* Find the partitions of the source, and create those that the target lacks. */
 int topics_prepare(struct mirror *mirror) MUST_CHECK;
-/* Let the target have a topic with so many partitions. A new one gets those of the settings in
- * `configs` that the target accepts. */
+/* Create a topic at the target, or add partitions, so that it has `partitions`. A new one gets
+ * those of the settings in `configs` that the target accepts. */
 int topics_ensure(
     struct mirror *mirror, const char *name, int32_t partitions, json_t *configs) MUST_CHECK;
 /* Add all partitions to a list, in the order of mirror_foreach. */
@@ -187,12 +187,12 @@ int copy_send(struct mirror *mirror, const char *topic, int32_t partition, struc
 /* Commit the open transaction, if there is one, with its progress records. */
 int copy_commit(struct mirror *mirror) MUST_CHECK;
 void copy_close(struct mirror *mirror);
-/* Return whether a record is a statement of a writer of an internal topic. */
-bool copy_is_statement(const rd_kafka_message_t *message);
+/* Return whether a record is a watermark message in an internal topic. */
+bool copy_is_watermark(const rd_kafka_message_t *message);
 
 /* ---- groups.c -------------------------------------------------------------------------------- */
 
-/* Translate the committed offsets. *ret_equal: no group of the target is left before the source. */
+/* Translate the committed offsets. *ret_equal: no group of the target is behind the source. */
 int groups_translate(struct mirror *mirror, bool *ret_equal) MUST_CHECK;
 /* Set offsets of a group of the target that has no members. */
 int groups_commit(struct mirror *mirror, const char *group,

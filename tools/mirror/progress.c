@@ -112,7 +112,7 @@ static bool find_own_record(void *context, const rd_kafka_message_t *message)
 {
     struct mirror_partition *partition = context;
 
-    partition->diverged = !copy_is_statement(message);
+    partition->diverged = !copy_is_watermark(message);
     return !partition->diverged;
 }
 

@@ -40,7 +40,7 @@ struct cluster_state {
     struct broker_load *loads; /* in the order of metadata->brokers */
     char *id;                  /* NULL: not reported */
     int controller;            /* -1: not reported */
-    int level;                 /* feature level of the cluster, or not above 0 */
+    int level;                 /* feature level of the cluster; 0 or -1: unknown */
     int partitions, leaderless, incomplete;
     json_t *status; /* from the control socket, or NULL */
 };

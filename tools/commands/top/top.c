@@ -152,7 +152,7 @@ static int show_screen(const struct top_settings *settings, struct top_terminal 
     json_t *before, char error[CONTROL_ERROR_SIZE])
 {
     enum top_order order = TOP_RECORDS;
-    json_t *now = json_incref(before); /* the first picture has no rates */
+    json_t *now = json_incref(before); /* the first screen has no rates */
     int code = EXIT_DONE;
     for (bool ended = false; !ended && !code;) {
         struct top_figures figures;

@@ -61,7 +61,7 @@ static json_t *rates_of(const struct pair *pair, const char *metric, const char 
     json_object_foreach(now, key, value)
     {
         const json_t *old = json_object_get(before, key);
-        /* A name that is new here may have had a value before, beyond the limits of metrics.h. */
+        /* A new name may have existed before, but have been left out by the limits of metrics.h. */
         double more = old ? difference(json_number_value(old), json_number_value(value)) : 0;
         (void)json_real_set(value, more / pair->seconds);
     }
@@ -109,7 +109,7 @@ static const json_t *histogram_of(const json_t *response, const char *metric, co
     return NULL;
 }
 
-/* Return the time that a part of the measured operations took at most. Within a bucket the times
+/* Return a quantile of the latencies in a histogram. Within a bucket the times
  * are assumed to be spread evenly. */
 static double quantile_of(const json_t *before, const json_t *now, double part)
 {
@@ -145,8 +145,8 @@ static struct top_latency latency_of(
 
 /* ---- rows ----------------------------------------------------------------------------------- */
 
-/* The columns of `now` have the keys of its response only as copies, so names are taken from the
- * samples themselves. Return the number of different names, and pass each to `add` once. */
+/* Pass each different name to `add` once, and return their number. The names come from the samples,
+ * which outlive the keys of a column. */
 static void each_name(const json_t *response, const char *metric, const char *label,
     struct top_figures *figures, void (*add)(struct top_figures *figures, const char *name))
 {

@@ -31,7 +31,7 @@ struct top_processor {
 
 /* Latencies in seconds, of the time between the responses; -1: nothing was measured. */
 struct top_latency {
-    double median, most; /* half of the requests, and 99 % of them, took at most this long */
+    double median, most; /* the 50th and the 99th percentile */
 };
 
 struct top_figures {

@@ -89,7 +89,7 @@ static size_t write_clipped(struct out *out, const char *text, size_t columns)
 struct drawing {
     const struct top_screen *screen;
     struct out *out;
-    size_t rows; /* that are left; SIZE_MAX: no limit */
+    size_t rows; /* rows that are still free; SIZE_MAX: no limit */
 };
 
 static void end_line(struct drawing *drawing)

@@ -1,11 +1,10 @@
 /*
  * search.c - see search.h.
  *
- * Each partition is read in windows of offsets. When no partition that has more records lacks a
- * found one, the records are merged: of the first record of each partition, the oldest comes next,
- * or backwards the newest. Backwards, a window must be read to its end before its last record is
- * known. So the first window is small, and the size of the next ones follows from the size of the
- * records.
+ * Each partition is read in windows of offsets. Once every unfinished partition has a matching
+ * record, the partitions are merged by timestamp: oldest first, or newest first when searching
+ * backwards. Backwards, a window must be read to its end before its last record is known. So the
+ * first window is small, and the size of the next ones follows from the size of the records.
  */
 #include "tools/console/routes/search.h"
 
@@ -96,7 +95,7 @@ static void message_arrived(struct search *search, rd_kafka_message_t *message)
     bool keep = false;
 
     if (!part || !part->reading || session_error_is_temporary(message->err)) {
-        /* a rest of an earlier window, or an error after which librdkafka tries again */
+        /* a late message of an earlier window, or an error after which librdkafka tries again */
     } else if (gone || message->err == RD_KAFKA_RESP_ERR__PARTITION_EOF) {
         window_read(
             search, part, part->until); /* the broker has deleted the records, or no more follow */
@@ -268,7 +267,7 @@ static void search_loop(struct search *search)
             break;
         read_windows(search);
     }
-    /* Return something, so that the next search starts elsewhere, even if the order suffers. */
+    /* Return some records even if they are out of order, so that the next search makes progress. */
     if (search->count == 0)
         (void)merge(search, true);
 }

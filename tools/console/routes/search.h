@@ -11,7 +11,8 @@
 
 enum { SEARCH_MS = 2000, SEARCH_SIZE_MAX = 16 * 1024 * 1024 };
 
-/* A range of one partition. When the search ends, it is what the search has not returned. */
+/* A range of one partition. When the search ends, it has shrunk to the offsets that were not
+ * returned. */
 struct search_part {
     int32_t id;
     int64_t low, high; /* from `low` to before `high` */

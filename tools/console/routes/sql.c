@@ -138,7 +138,7 @@ static void request_rows(struct console *console, struct http *http, const char 
     pass(http, &control, "POST", path, body, keys);
 }
 
-/* Respond with an error and its place, as the broker does. */
+/* Respond with an error and its position in the text, as the broker does. */
 static void refuse(struct http *http, const struct sql_error *error, struct bytes text)
 {
     struct out message = { 0 }, json = { 0 };

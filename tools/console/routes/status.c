@@ -4,9 +4,9 @@
  * The control socket may belong to a broker of another cluster than --bootstrap-server names. So
  * its status counts only if it has the same cluster id.
  *
- * The socket gives all rights. A console that is some user of the cluster, if only the anonymous
- * one under access rules, must not show more than that user may see, unless --socket asks for it.
- * MILLRACE_SOCKET does not: it is set for other commands, and always in the container image.
+ * The socket gives all rights. If the console logs in, or access rules apply to the anonymous user,
+ * it must not show more than its user may see, unless --socket is given. MILLRACE_SOCKET is not
+ * enough: it is set for other commands, and always in the container image.
  */
 #include "tools/console/routes/status.h"
 
