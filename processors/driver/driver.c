@@ -5,24 +5,40 @@
 #include <stdio.h>
 
 #include "processors/driver/run.h"
+#include "processors/plugin/targets.h"
 #include "protocol/base/mem.h"
+
+/* Return whether `writer` writes an input of `reader`. */
+static bool reads_from(const struct run_processor *reader, const struct run_processor *writer)
+{
+    bool found = false;
+    for (size_t i = 0; i < reader->settings->input_count; i++) {
+        for (size_t j = 0; j < writer->settings->output_count; j++)
+            found |= reader->inputs[i].topic == writer->targets[j];
+    }
+    return found;
+}
 
 struct driver *driver_create(const struct driver_config *config, char *error, size_t error_size)
 {
     struct driver *driver = mem_zalloc(1, sizeof(*driver));
     driver->config = *config;
-    if (selection_init(&driver->selection, config->module, config->name, config->settings,
-            config->setting_count, error, error_size)) {
+    int r = selection_init(&driver->selection, config->module, config->name, config->settings,
+        config->setting_count, error, error_size);
+    driver->processors = mem_zalloc(driver->selection.count, sizeof(*driver->processors));
+    for (size_t i = 0; r == 0 && i < driver->selection.count; i++) {
+        const struct selected_processor *from = &driver->selection.processors[i];
+        struct run_processor *processor = &driver->processors[driver->processor_count++];
+        processor->settings = &from->settings;
+        processor->declaration = from->settings.processor;
+        run_add_topics(driver, processor, from);
+        if (reads_from(processor, processor)) /* this check words the error */
+            r = targets_check(
+                &from->settings, from->targets, from->target_count, error, error_size);
+    }
+    if (r) {
         driver_destroy(driver);
         return NULL;
-    }
-    driver->processor_count = driver->selection.count;
-    driver->processors = mem_zalloc(driver->processor_count, sizeof(*driver->processors));
-    for (size_t i = 0; i < driver->processor_count; i++) {
-        const struct selected_processor *from = &driver->selection.processors[i];
-        driver->processors[i].settings = &from->settings;
-        driver->processors[i].declaration = from->settings.processor;
-        run_add_topics(driver, &driver->processors[i], from);
     }
     driver->default_topic = driver_topic(driver, true, 1) ? NULL : driver_topic(driver, true, 0);
     return driver;
@@ -104,14 +120,8 @@ int driver_add(struct driver *driver, const struct driver_input *input,
 static bool must_wait(const struct driver *driver, const struct run_processor *processor)
 {
     for (size_t i = 0; i < driver->processor_count; i++) {
-        const struct run_processor *other = &driver->processors[i];
-        for (size_t j = 0; !other->done && other != processor && j < other->settings->output_count;
-             j++) {
-            for (size_t k = 0; k < processor->settings->input_count; k++) {
-                if (processor->inputs[k].topic == other->targets[j])
-                    return true;
-            }
-        }
+        if (!driver->processors[i].done && reads_from(processor, &driver->processors[i]))
+            return true;
     }
     return false;
 }
@@ -132,9 +142,12 @@ int driver_run(struct driver *driver, struct driver_failure *ret)
                 .tag = DRIVER_NO_TAG };
             return -ECANCELED;
         }
-        int r = run_processor(driver, next, ret);
-        if (r)
-            return r;
+        driver->failed_tag = DRIVER_NO_TAG;
+        if (run_processor(driver, next)) {
+            *ret = (struct driver_failure){ next->declaration->name, driver->reason,
+                driver->failed_tag };
+            return -ECANCELED;
+        }
     }
     return 0;
 }
@@ -179,7 +192,7 @@ bool driver_summary(const struct driver *driver, size_t index, struct driver_sum
     *ret = (struct driver_summary){ .processor = processor->declaration->name,
         .dead_topic = processor->targets[processor->target_count - 1]->name };
     for (uint32_t i = 0; i < processor->task_count; i++) {
-        const struct task_result *result = task_result(processor->tasks[i].task);
+        const struct task_result *result = processor->loops[i].result;
         ret->records += result->progress.counters.records;
         ret->emitted += result->progress.counters.emitted;
         ret->late += result->progress.counters.late;
@@ -213,6 +226,6 @@ const char *driver_read_store(const struct driver *driver, size_t processor, siz
         return NULL;
     const struct run_processor *from = &driver->processors[processor];
     for (uint32_t i = 0; i < from->task_count; i++)
-        read_task(from->tasks[i].task, (uint32_t)store, each, context);
+        read_task(from->loops[i].task, (uint32_t)store, each, context);
     return settings_store_name(&from->settings->stores[store]);
 }

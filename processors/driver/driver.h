@@ -3,10 +3,10 @@
  * virtual clock follows their timestamps.
  *
  * Create a driver, add the input records, and call driver_run once. It runs the processors one
- * after the other: those that write a topic come before those that read it. The tasks work as in
- * the broker. Each of them gets the records in the order of their timestamps; the records of at
- * least one millisecond are committed together. Every committed record is passed to the function
- * `record`.
+ * after the other: those that write a topic come before those that read it. Each task runs in the
+ * same loop as in the broker (loop/task_loop.h). It gets the records in the order of their
+ * timestamps; the records of at least one millisecond are committed together. Every committed
+ * record is passed to the function `record`.
  *
  * The plugin runs on the calling thread, without a time limit.
  */
@@ -91,7 +91,7 @@ const char *driver_running(const struct driver *driver, uint64_t *ret_tag);
 /* The counters of a processor: the sums of all its tasks. */
 struct driver_summary {
     const char *processor, *dead_topic;
-    uint64_t records, emitted, late, dropped, dead; /* see struct task_counters in task.h */
+    uint64_t records, emitted, late, dropped, dead; /* see struct task_counters */
     /* The counters of the plugin (`count` in mr_host). The caller frees the array with mem_free. */
     struct driver_metric {
         const char *name;

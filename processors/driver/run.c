@@ -1,19 +1,19 @@
 /*
- * run.c - runs one processor of a driver: gives its tasks the records in the order of their
- * arrival.
+ * run.c - runs one processor of a driver: passes the records to the loops of its tasks, in the
+ * order of their arrival.
  *
- * All input partitions count as active until the end of the input, as in the broker while it
- * processes stored records.
+ * No real time passes. So all input partitions are active until the end of the input, as in the
+ * broker before idle.ms is over, and a step is repeated at once after MR_RETRY.
  */
 #include "processors/driver/run.h"
 
 #include <errno.h>
-#include <stdarg.h>
 #include <stdio.h>
 
 #include "processors/plugin/module.h"
 #include "processors/plugin/targets.h"
 #include "protocol/base/mem.h"
+#include "protocol/base/numbers.h"
 
 enum {
     TARGET_SIZE_MAX = 1048588, /* the default of max.message.bytes */
@@ -36,7 +36,6 @@ static int count_partitions(struct driver *driver, struct run_processor *process
         partitions[i] = topic->partitions;
         processor->inputs[i].first_log = processor->log_count;
         processor->log_count += (size_t)partitions[i];
-        processor->has_globals |= global;
         most = !global && partitions[i] > most ? partitions[i] : most;
     }
     for (size_t i = 0; i < processor->target_count; i++) {
@@ -52,48 +51,42 @@ static int count_partitions(struct driver *driver, struct run_processor *process
         settings, partitions, tasks, driver->reason, sizeof(driver->reason));
 }
 
-static void create_tasks(struct run_processor *processor)
+static void create_task(
+    const struct run_processor *processor, struct task_loop *loop, int32_t index)
 {
-    bool one_task = processor->declaration->flags & MR_P_ONE_TASK;
-    processor->tasks = mem_zalloc(processor->task_count + 1, sizeof(*processor->tasks));
-    processor->logs = mem_zalloc(processor->log_count, sizeof(*processor->logs));
-    for (uint32_t i = 0; i < processor->task_count; i++)
-        processor->tasks[i].task = task_create(processor->settings, (int32_t)i);
-    if (processor->has_globals)
-        processor->tasks[processor->task_count].task =
-            task_create(processor->settings, TASK_GLOBAL);
-    for (uint32_t i = 0; i < processor->task_count; i++)
-        task_use_global(processor->tasks[i].task, processor->tasks[processor->task_count].task);
-    for (size_t i = 0; i < processor->settings->input_count; i++) {
-        const struct run_input *input = &processor->inputs[i];
-        for (int32_t partition = 0; partition < input->topic->partitions; partition++) {
-            struct run_log *log = &processor->logs[input->first_log + (size_t)partition];
-            struct task_checkpoint_input start = task_checkpoint_input_new(0);
-            start.first_end = INT64_MAX; /* MR_IN_FIRST applies to all records */
-            const struct uuid topic = { { (uint8_t)(i + 1) } };
-            log->task = one_task ? 0 : (uint32_t)partition;
-            if (processor->declaration->inputs[i]->role == MR_IN_GLOBAL)
-                log->task = processor->task_count;
-            struct task *task = processor->tasks[log->task].task;
-            log->slot = task_request(task)->input_count;
-            task_add_input(task, (uint16_t)i, partition, topic, &start);
-        }
+    task_loop_init(loop, processor->settings, index, (struct task_logger){ 0 });
+    for (size_t i = 0; i < processor->target_count; i++) {
+        const struct run_topic *topic = processor->targets[i];
+        loop->request->targets[i] = (struct task_target){
+            .partitions = topic ? topic->partitions : (int32_t)processor->task_count,
+            .size_max = TARGET_SIZE_MAX,
+        };
     }
 }
 
-/* Set the partition counts of the targets of each task. */
-static void set_target_sizes(const struct run_processor *processor)
+static void create_tasks(struct run_processor *processor)
 {
-    for (uint32_t i = 0; i < processor->task_count + processor->has_globals; i++) {
-        struct task_request *request = task_request(processor->tasks[i].task);
-        for (size_t j = 0; j < request->target_count; j++) {
-            const struct run_topic *topic = processor->targets[j];
-            request->targets[j] = (struct task_target){
-                .partitions = topic ? topic->partitions : (int32_t)processor->task_count,
-                .size_max = TARGET_SIZE_MAX,
-            };
+    struct task_checkpoint_input start = task_checkpoint_input_new(0);
+    start.first_end = INT64_MAX; /* MR_IN_FIRST applies to all records */
+    processor->loops = mem_zalloc(processor->task_count, sizeof(*processor->loops));
+    processor->logs = mem_zalloc(processor->log_count, sizeof(*processor->logs));
+    for (uint32_t i = 0; i < processor->task_count; i++)
+        create_task(processor, &processor->loops[i], (int32_t)i);
+    for (size_t i = 0; i < processor->settings->input_count; i++) {
+        const struct run_input *input = &processor->inputs[i];
+        const struct uuid topic = { { (uint8_t)(i + 1) } };
+        bool global = processor->declaration->inputs[i]->role == MR_IN_GLOBAL;
+        if (global && !processor->globals.task)
+            create_task(processor, &processor->globals, TASK_GLOBAL);
+        for (uint32_t p = 0; p < (uint32_t)input->topic->partitions; p++) {
+            struct run_log *log = &processor->logs[input->first_log + p];
+            log->loop = global ? &processor->globals : &processor->loops[p % processor->task_count];
+            log->slot = log->loop->request->input_count;
+            (void)task_loop_add_input(log->loop, (uint16_t)i, (int32_t)p, topic, &start);
         }
     }
+    for (uint32_t i = 0; i < processor->task_count; i++)
+        task_use_global(processor->loops[i].task, processor->globals.task);
 }
 
 /* Choose the partition of each record. */
@@ -129,34 +122,6 @@ static void number_records(struct run_processor *processor)
 
 /* ---- steps ----------------------------------------------------------------------------------- */
 
-static void report_lines(
-    const struct driver *driver, const struct run_processor *processor, const struct task *task)
-{
-    const struct task_result *result = task_result(task);
-    char lost[64];
-    const char *name = processor->declaration->name;
-    for (size_t i = 0; i < result->line_count; i++)
-        driver->config.line(
-            driver->config.context, name, result->lines[i].level, result->lines[i].text);
-    if (!result->lines_lost)
-        return;
-    (void)snprintf(
-        lost, sizeof(lost), "%llu more lines are dropped", (unsigned long long)result->lines_lost);
-    driver->config.line(driver->config.context, name, MR_LOG_WARNING, lost);
-}
-
-PRINTF_LIKE(4, 5)
-static int run_failed(struct driver *driver, const struct run_processor *processor,
-    struct driver_failure *ret, const char *format, ...)
-{
-    va_list args;
-    va_start(args, format);
-    (void)vsnprintf(driver->reason, sizeof(driver->reason), format, args);
-    va_end(args);
-    *ret = (struct driver_failure){ processor->declaration->name, driver->reason, DRIVER_NO_TAG };
-    return -ECANCELED;
-}
-
 uint64_t run_find_tag(const struct run_processor *processor, const struct task_place *place)
 {
     for (size_t i = 0; place->offset >= 0 && i < processor->records.count; i++) {
@@ -168,84 +133,81 @@ uint64_t run_find_tag(const struct run_processor *processor, const struct task_p
     return DRIVER_NO_TAG;
 }
 
-/* Let the plugin destroy its instances. */
-static void end_tasks(const struct driver *driver, const struct run_processor *processor)
+/* Run a job, and pass on the lines that the plugin has logged. */
+static void run_job(struct driver *driver, struct task_loop *loop, enum task_job job)
 {
-    for (uint32_t i = 0; i < processor->task_count; i++) {
-        task_run(processor->tasks[i].task, TASK_END);
-        report_lines(driver, processor, processor->tasks[i].task);
-    }
+    const struct task_result *result = loop->result;
+    const char *name = driver->running_processor->declaration->name;
+    char lost[64];
+    driver->running = loop->task;
+    task_run(loop->task, job);
+    task_loop_end_job(loop);
+    for (size_t i = 0; i < result->line_count; i++)
+        driver->config.line(
+            driver->config.context, name, result->lines[i].level, result->lines[i].text);
+    if (!result->lines_lost)
+        return;
+    (void)snprintf(
+        lost, sizeof(lost), "%llu more lines are dropped", (unsigned long long)result->lines_lost);
+    driver->config.line(driver->config.context, name, MR_LOG_WARNING, lost);
 }
 
-/* Run steps of a task until it has processed everything that it has got. */
-static int run_task(struct driver *driver, struct run_processor *processor, struct task *task,
-    struct driver_failure *ret)
+/* Run steps of a task as long as its loop needs one. */
+static int run_steps(struct driver *driver, struct run_processor *processor, struct task_loop *loop)
 {
-    const struct task_result *result = task_result(task);
-    int retries = 0, r = 0;
-    do {
-        task_request(task)->now_ms = driver->clock_ms;
-        driver->running_processor = processor;
-        driver->running = task;
-        task_run(task, TASK_STEP);
-        task_release_chunks(task);
-        report_lines(driver, processor, task);
-        if (result->status == TASK_SEALED && run_commit(driver, processor, task))
-            return run_failed(driver, processor, ret, "it has written a record that is too large");
-        retries = result->status == TASK_RETRY ? retries + 1 : 0;
-        if (retries == RETRIES_MAX)
-            r = run_failed(driver, processor, ret, "%s (%d times)", result->reason, retries);
-        else if (result->status == TASK_FAILED)
-            r = run_failed(driver, processor, ret, "%s", result->reason);
-    } while (r == 0 && (result->more || retries));
-    if (r)
-        ret->tag = run_find_tag(processor, &result->failed_at);
-    return r;
+    for (int retries = 0; loop->step_needed;) {
+        task_loop_begin_step(loop, driver->clock_ms);
+        run_job(driver, loop, TASK_STEP);
+        enum task_status status = task_loop_end_step(loop, 0);
+        retries = status == TASK_RETRY ? retries + 1 : 0;
+        if (status == TASK_FAILED || retries == RETRIES_MAX) {
+            char times[32] = "";
+            if (retries)
+                (void)snprintf(times, sizeof(times), " (%d times)", retries);
+            (void)snprintf(
+                driver->reason, sizeof(driver->reason), "%s%s", loop->result->reason, times);
+            driver->failed_tag = run_find_tag(processor, &loop->result->failed_at);
+            return -ECANCELED;
+        }
+        if (status == TASK_SEALED && run_commit(driver, processor, loop->task)) {
+            (void)snprintf(driver->reason, sizeof(driver->reason),
+                "it has written a record that is too large");
+            return -ECANCELED;
+        }
+    }
+    return 0;
 }
 
 /* ---- the input ------------------------------------------------------------------------------- */
 
 /* Pass the collected records of a log to its task. */
-static void give_chunk(struct driver *driver, struct run_log *log, struct run_task *task)
+static void add_chunk(struct driver *driver, struct run_log *log)
 {
     struct buffer *buffer = buffer_create(&driver->buffers, log->chunk.len);
     CHECK(buffer); /* the records are in memory already, so there is room for a few of them */
     memcpy(buffer->data, log->chunk.data, log->chunk.len);
     buffer->len = log->chunk.len;
     log->chunk.len = 0;
-    task_add_chunk(task->task, log->slot, (struct task_chunk){ buffer, log->chunk_end });
-    task->has_input = true;
+    task_loop_add_chunk(log->loop, log->slot, (struct task_chunk){ buffer, log->chunk_end });
 }
 
 /* Call the timers of the wall clock that are due until this time. */
-static int call_wall_timers(struct driver *driver, struct run_processor *processor, int64_t until,
-    struct driver_failure *ret)
+static int call_wall_timers(struct driver *driver, struct run_processor *processor, int64_t until)
 {
-    while (processor->declaration->timer) {
-        struct task *next = processor->tasks[0].task;
+    int r = 0;
+    while (r == 0 && processor->declaration->timer) {
+        struct task_loop *next = processor->loops;
         for (uint32_t i = 1; i < processor->task_count; i++) {
-            if (task_result(processor->tasks[i].task)->next_wall_ms <
-                task_result(next)->next_wall_ms)
-                next = processor->tasks[i].task;
+            if (processor->loops[i].result->next_wall_ms < next->result->next_wall_ms)
+                next = &processor->loops[i];
         }
-        if (task_result(next)->next_wall_ms > until)
-            return 0;
-        if (task_result(next)->next_wall_ms > driver->clock_ms)
-            driver->clock_ms = task_result(next)->next_wall_ms;
-        int r = run_task(driver, processor, next, ret);
-        if (r)
-            return r;
+        if (next->result->next_wall_ms > until)
+            break;
+        driver->clock_ms = int64_max(driver->clock_ms, next->result->next_wall_ms);
+        next->step_needed = true;
+        r = run_steps(driver, processor, next);
     }
-    return 0;
-}
-
-/* Let a task process the records that it has got, if it has any. */
-static int run_input(struct driver *driver, struct run_processor *processor, struct run_task *task,
-    struct driver_failure *ret)
-{
-    bool needed = task->has_input;
-    task->has_input = false;
-    return needed ? run_task(driver, processor, task->task, ret) : 0;
+    return r;
 }
 
 /* Set the time of the internal topics: no later record belongs to a time before it. */
@@ -253,22 +215,18 @@ static void set_internal_time(const struct run_processor *processor, int64_t tim
 {
     for (size_t i = 0; i < processor->settings->input_count; i++) {
         const struct run_input *input = &processor->inputs[i];
-        for (size_t j = 0; processor->settings->internal[i] && j < (size_t)input->topic->partitions;
-             j++) {
-            const struct run_log *log = &processor->logs[input->first_log + j];
-            task_request(processor->tasks[log->task].task)->inputs[log->slot].time = time;
-        }
+        const struct run_log *logs = &processor->logs[input->first_log];
+        for (int32_t p = 0; processor->settings->internal[i] && p < input->topic->partitions; p++)
+            logs[p].loop->request->inputs[logs[p].slot].time = time;
     }
 }
 
 /* Process the records from index `from` up to index `to`. */
-static int run_group(struct driver *driver, struct run_processor *processor, size_t from, size_t to,
-    struct driver_failure *ret)
+static int run_group(struct driver *driver, struct run_processor *processor, size_t from, size_t to)
 {
     const struct listed_record *records = processor->records.records;
     set_internal_time(processor, records[from].time);
-    if (records[to - 1].time > driver->clock_ms)
-        driver->clock_ms = records[to - 1].time;
+    driver->clock_ms = int64_max(driver->clock_ms, records[to - 1].time);
     for (size_t i = from; i < to; i++) {
         struct run_log *log = &processor->logs[records[i].log];
         out_bytes(&log->chunk, processor->records.bytes.data + records[i].at, records[i].len);
@@ -277,47 +235,36 @@ static int run_group(struct driver *driver, struct run_processor *processor, siz
     for (size_t i = from; i < to; i++) {
         struct run_log *log = &processor->logs[records[i].log];
         if (log->chunk.len)
-            give_chunk(driver, log, &processor->tasks[log->task]);
+            add_chunk(driver, log);
     }
-    int r = run_input(driver, processor, &processor->tasks[processor->task_count], ret);
-    for (size_t i = from; r == 0 && i < to; i++) {
-        uint32_t task = processor->logs[records[i].log].task;
-        r = run_input(driver, processor, &processor->tasks[task], ret);
-    }
-    return r;
-}
-
-/* Close all windows, and call the event timers and `end`. */
-static int finish_tasks(
-    struct driver *driver, struct run_processor *processor, struct driver_failure *ret)
-{
-    int r = 0;
-    for (uint32_t i = 0; i < processor->task_count; i++) {
-        struct task *task = processor->tasks[i].task;
-        task_request(task)->finish = true;
-        while (r == 0 && !task_result(task)->finished)
-            r = run_task(driver, processor, task, ret);
-    }
+    int r = run_steps(driver, processor, &processor->globals);
+    for (size_t i = from; r == 0 && i < to; i++)
+        r = run_steps(driver, processor, processor->logs[records[i].log].loop);
     return r;
 }
 
 /* Let the inputs that have reached the newest time determine the watermark, as the broker does when
  * the others have had no new records for idle.ms. */
-static int close_passed_windows(
-    struct driver *driver, struct run_processor *processor, struct driver_failure *ret)
+static void follow_newest_inputs(struct task_loop *loop)
 {
-    int r = 0;
-    for (uint32_t i = 0; r == 0 && i < processor->task_count; i++) {
-        struct task *task = processor->tasks[i].task;
-        int64_t newest = TASK_NO_TIME;
-        for (size_t j = 0; j < task_request(task)->input_count; j++) {
-            if (task_input_clock(task, j).time > newest)
-                newest = task_input_clock(task, j).time;
-        }
-        for (size_t j = 0; j < task_request(task)->input_count; j++)
-            task_request(task)->inputs[j].active = task_input_clock(task, j).time == newest;
-        r = run_task(driver, processor, task, ret);
-    }
+    int64_t newest = TASK_NO_TIME;
+    for (size_t i = 0; i < loop->request->input_count; i++)
+        newest = int64_max(newest, task_input_clock(loop->task, i).time);
+    for (size_t i = 0; i < loop->request->input_count; i++)
+        loop->request->inputs[i].active = task_input_clock(loop->task, i).time == newest;
+}
+
+/* After the last record, close all windows; if more records may come, those that have passed. */
+static int end_input(struct driver *driver, struct run_processor *processor, struct task_loop *loop)
+{
+    int r;
+    if (driver->config.live)
+        follow_newest_inputs(loop);
+    loop->request->finish = !driver->config.live;
+    do {
+        loop->step_needed = true;
+        r = run_steps(driver, processor, loop);
+    } while (r == 0 && loop->request->finish && !loop->result->finished);
     return r;
 }
 
@@ -343,45 +290,42 @@ static int64_t first_time(const struct driver_records *records)
     return 0;
 }
 
-int run_processor(
-    struct driver *driver, struct run_processor *processor, struct driver_failure *ret)
+int run_processor(struct driver *driver, struct run_processor *processor)
 {
     struct driver_records *records = &processor->records;
-    int r = count_partitions(driver, processor);
-    create_tasks(processor);
-    if (r) {
-        *ret =
-            (struct driver_failure){ processor->declaration->name, driver->reason, DRIVER_NO_TAG };
+    if (count_partitions(driver, processor))
         return -ECANCELED;
-    }
-    set_target_sizes(processor);
+    create_tasks(processor);
     place_records(processor);
     records_order(records, processor->log_count, processor->settings->time_jump_max_ms,
         driver->config.now_ms + processor->settings->time_jump_max_ms);
     number_records(processor);
     driver->clock_ms = first_time(records);
+    driver->running_processor = processor;
+    int r = 0;
     for (size_t from = 0, to; r == 0 && from < records->count; from = to) {
         to = find_group_end(driver, records, from);
-        r = call_wall_timers(driver, processor, records->records[from].time, ret);
+        r = call_wall_timers(driver, processor, records->records[from].time);
         if (r == 0)
-            r = run_group(driver, processor, from, to, ret);
+            r = run_group(driver, processor, from, to);
     }
-    if (r == 0)
-        r = driver->config.live ? close_passed_windows(driver, processor, ret)
-                                : finish_tasks(driver, processor, ret);
-    end_tasks(driver, processor);
+    for (uint32_t i = 0; r == 0 && i < processor->task_count; i++)
+        r = end_input(driver, processor, &processor->loops[i]);
+    for (uint32_t i = 0; i < processor->task_count; i++)
+        run_job(driver, &processor->loops[i], TASK_END);
     processor->done = true;
     return r;
 }
 
 void run_processor_done(struct run_processor *processor)
 {
-    for (uint32_t i = 0; processor->tasks && i <= processor->task_count; i++)
-        task_destroy(processor->tasks[i].task);
-    for (size_t i = 0; i < processor->log_count; i++)
+    for (uint32_t i = 0; processor->loops && i < processor->task_count; i++)
+        task_loop_done(&processor->loops[i]);
+    task_loop_done(&processor->globals);
+    for (size_t i = 0; processor->logs && i < processor->log_count; i++)
         out_done(&processor->logs[i].chunk);
     records_done(&processor->records);
-    mem_free(processor->tasks);
+    mem_free(processor->loops);
     mem_free(processor->logs);
     mem_free(processor->targets);
     mem_free(processor->inputs);

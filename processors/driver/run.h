@@ -4,8 +4,8 @@
 
 #include "processors/driver/driver.h"
 #include "processors/driver/records.h"
+#include "processors/loop/task_loop.h"
 #include "processors/plugin/selection.h"
-#include "processors/task/task.h"
 
 /* A topic that processors read or write. */
 struct run_topic {
@@ -23,8 +23,8 @@ struct run_topic {
 
 /* An input partition. */
 struct run_log {
-    uint32_t task; /* index in run_processor.tasks */
-    size_t slot;   /* index of the task's input */
+    struct task_loop *loop; /* of the task that reads it */
+    size_t slot;            /* index of the task's input */
     int64_t next_offset;
     struct out chunk;  /* the records that the task gets next */
     int64_t chunk_end; /* the offset after the last one */
@@ -46,13 +46,8 @@ struct run_processor {
     size_t target_count;
     struct run_log *logs;
     size_t log_count;
-    /* The tasks and, if the processor has global tables, the task that reads them as the last one.
-     */
-    struct run_task {
-        struct task *task;
-        bool has_input; /* it has got records that it has not processed */
-    } * tasks;
-    bool has_globals;
+    struct task_loop *loops;  /* one for each task */
+    struct task_loop globals; /* reads the global tables; zeroed if there are none */
     uint32_t task_count;
 };
 
@@ -72,7 +67,8 @@ struct driver {
     struct buffer_pool buffers;
     struct record_reader *readers; /* one for each record batch of a write batch */
     size_t reader_capacity;
-    char reason[DRIVER_REASON_SIZE];
+    char reason[DRIVER_REASON_SIZE]; /* why a processor has failed */
+    uint64_t failed_tag;
 };
 
 /* ---- topics.c -------------------------------------------------------------------------------- */
@@ -88,9 +84,8 @@ int run_commit(struct driver *driver, struct run_processor *processor, struct ta
 /* ---- run.c ----------------------------------------------------------------------------------- */
 
 /* Process all records of one processor. All processors that write its inputs must be done. Returns
- * 0 or -ECANCELED, like driver_run. */
-int run_processor(
-    struct driver *driver, struct run_processor *processor, struct driver_failure *ret) MUST_CHECK;
+ * 0, or -ECANCELED with driver.reason and driver.failed_tag. */
+int run_processor(struct driver *driver, struct run_processor *processor) MUST_CHECK;
 /* Return the tag of a record, or DRIVER_NO_TAG. */
 uint64_t run_find_tag(const struct run_processor *processor, const struct task_place *place);
 void run_processor_done(struct run_processor *processor);

@@ -84,8 +84,6 @@ static int deliver(struct driver *driver, struct run_processor *processor,
     int64_t offset = topic->ends[batch->partition]++;
     for (size_t i = 0; !dead && i < topic->reader_count; i++) {
         const struct run_reader *reader = &topic->readers[i];
-        if (reader->processor == processor)
-            continue;
         struct listed_record *added = records_add(&reader->processor->records, record);
         if (!added)
             return -E2BIG;

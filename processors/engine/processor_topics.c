@@ -6,6 +6,7 @@
 #include "processors/engine/processor.h"
 #include "processors/engine/rescale/rescale.h"
 #include "processors/engine/runner/runner.h"
+#include "processors/plugin/module.h"
 #include "processors/plugin/targets.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
@@ -153,23 +154,12 @@ int processor_check_partitions(struct processor *processor)
 {
     const struct task_settings *settings = &processor->settings;
     struct partition_search search = { .count = 0 };
-    const char *first = NULL;
-    int32_t first_partitions = 0, tasks = processor_task_count(processor);
-    for (size_t i = 0; i < settings->input_count; i++) {
-        if (!(settings->processor->inputs[i]->flags & MR_IN_COPARTITION))
-            continue;
-        const char *topic = settings->inputs[i];
-        int32_t partitions = input_partitions(&search, processor, topic);
-        if (!first) {
-            first = topic;
-            first_partitions = partitions;
-        } else if (!processor->rescale && partitions != first_partitions &&
-                   (partitions % tasks || first_partitions % tasks)) {
-            return processor_refuse(processor,
-                "topics '%s' and '%s' must have the same number of partitions, but have %d and %d",
-                first, topic, first_partitions, partitions);
-        }
-    }
+    int32_t partitions[MODULE_TOPICS_MAX], tasks = processor_task_count(processor);
+    for (size_t i = 0; i < settings->input_count; i++)
+        partitions[i] = input_partitions(&search, processor, settings->inputs[i]);
+    if (!processor->rescale && targets_check_joined(settings, partitions, tasks, processor->reason,
+                                   sizeof(processor->reason)))
+        return -EINVAL;
     if (tasks > PROCESSORS_TASKS_MAX)
         return processor_refuse(processor,
             "its inputs have %d partitions; at most %d tasks are allowed", tasks,

@@ -96,7 +96,8 @@ static void log_line(const struct task_loop *loop, enum log_level level, const c
     va_start(args, format);
     (void)vsnprintf(text, sizeof(text), format, args);
     va_end(args);
-    loop->logger.write(loop->logger.context, level, text);
+    if (loop->logger.write)
+        loop->logger.write(loop->logger.context, level, text);
 }
 
 void task_loop_begin_step(struct task_loop *loop, int64_t wall_ms)

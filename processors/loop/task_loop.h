@@ -1,8 +1,8 @@
 /*
  * task_loop.h - runs a task: adds chunks, decides when a step is needed, and takes its result.
  *
- * The loop has no I/O, clock or thread, so the broker and a Kafka cluster follow the same rules.
- * Its owner reads the inputs, runs the jobs and commits:
+ * The loop has no I/O, clock or thread, so the broker, a Kafka cluster and `process test` follow
+ * the same rules. Its owner reads the inputs, runs the jobs and commits:
  *
  *     task_loop_add_chunk, task_loop_update_input    what was read, and what is left to read
  *     activity_update, activity_wall_timer           how time advances (activity.h)
@@ -29,7 +29,7 @@ enum {
 
 /* Where log lines go. `text` is meant to follow the name of the processor, without a space. */
 struct task_logger {
-    void (*write)(void *context, enum log_level level, const char *text);
+    void (*write)(void *context, enum log_level level, const char *text); /* may be NULL */
     void *context;
 };
 

@@ -97,14 +97,16 @@ def test_a_continuous_query():
         check(script, {"clicks": clicks}, ["views"])
 
 
-def test_inputs_of_a_join_with_different_partitions_are_refused():
+def test_topics_that_would_give_wrong_results_are_refused():
     with harness.Broker() as broker:
         for topic, partitions in (("orders", 2), ("payments", 3)):
             produce(broker, topic, [{"key": key, "value": "1"} for key in "abcdefgh"], partitions)
-        words = ["process", "run", EXAMPLES / "join.so", "--until-end"]
-        for done in (harness.millrace(*words, broker=broker, check=False),
-                     harness.millrace(*words, "-b", broker.bootstrap, check=False)):
-            assert done.returncode == 1 and b"same number of partitions, but have 2 and 3" in done.stderr, done
+        for more, message in (([], b"same number of partitions, but have 2 and 3"),
+                              (["-c", "output.paid=orders"], b"'orders' is used as input and as output")):
+            words = ["process", "run", EXAMPLES / "join.so", "--until-end", *more]
+            for done in (harness.millrace(*words, broker=broker, check=False),
+                         harness.millrace(*words, "-b", broker.bootstrap, check=False)):
+                assert done.returncode == 1 and message in done.stderr, done
 
 
 if __name__ == "__main__":
