@@ -19,12 +19,14 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
@@ -462,13 +464,19 @@ int plugin_load(
     return 0;
 }
 
-int plugin_check(const char *file, char *error, size_t error_size)
+int plugin_load_file(struct plugin *plugin, const char *file, char *error, size_t error_size)
 {
     struct report report = { error, error_size, file, find_loader(file) };
     struct out content = { 0 };
+    char path[PATH_MAX];
+    if (!realpath(file, path)) {
+        int r = -errno;
+        (void)snprintf(error, error_size, "cannot load %s: %s", file, c_strerror(-r));
+        return r;
+    }
     int r = plugin_read_file(&report, &content);
     out_done(&content);
-    return r;
+    return r ? r : plugin_load(plugin, path, file, error, error_size);
 }
 
 int plugin_make_copy(

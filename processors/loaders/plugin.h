@@ -55,8 +55,9 @@ int plugin_open(struct plugin *plugin, const char *file, const char *dir, char *
  * -errno with a message in `error`. */
 int plugin_load(struct plugin *plugin, const char *path, const char *file, char *error,
     size_t error_size) MUST_CHECK;
-/* Check `file` without loading it. Returns 0, or -errno with a message in `error`. */
-int plugin_check(const char *file, char *error, size_t error_size) MUST_CHECK;
+/* Check `file`, and load it as plugin_load does, but without a copy. For commands. */
+int plugin_load_file(
+    struct plugin *plugin, const char *file, char *error, size_t error_size) MUST_CHECK;
 /* The private copy of a plugin that runs in a worker process. */
 struct plugin_copy {
     char *path; /* plugin_end_copy frees it */

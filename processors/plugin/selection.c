@@ -59,12 +59,13 @@ int selection_init(struct selection *selection, const mr_module *module, const c
     if (split_settings(selection, settings, setting_count, error, error_size))
         return -EINVAL;
     for (size_t i = 0; all[i]; i++) {
+        const char *declared = all[i]->name;
         if (read_settings(selection, all, i, error, error_size))
             return -EINVAL;
         struct selected_processor *processor = &selection->processors[selection->count++];
-        processor->name = !name    ? mem_strdup(all[i]->name)
+        processor->name = !name    ? mem_strdup(declared)
                           : one[0] ? mem_strdup(name)
-                                   : mem_printf("%s-%s", name, all[i]->name);
+                                   : mem_printf("%s-%s", name, declared);
         if (!one[0])
             internal_topics_set(&processor->settings, module, instance);
         processor->compression = processor->settings.compression;

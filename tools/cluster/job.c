@@ -2,10 +2,8 @@
 #include "tools/cluster/job.h"
 
 #include <errno.h>
-#include <limits.h>
 #include <stdarg.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "processors/loop/saved_task.h"
 #include "processors/plugin/internal_topics.h"
@@ -76,14 +74,8 @@ static int check_selection(const struct job *job, char error[JOB_ERROR_SIZE])
 
 int job_load(struct plugin *plugin, const struct settings *command)
 {
-    const char *file = command->arguments.items[0];
-    char path[PATH_MAX], error[JOB_ERROR_SIZE];
-    if (!realpath(file, path)) {
-        command_error(command, "cannot load %s: %s", file, strerror(errno));
-        return EXIT_FAILED;
-    }
-    if (!plugin_check(file, error, sizeof(error)) &&
-        !plugin_load(plugin, path, file, error, sizeof(error)))
+    char error[JOB_ERROR_SIZE];
+    if (plugin_load_file(plugin, command->arguments.items[0], error, sizeof(error)) == 0)
         return EXIT_DONE;
     command_error(command, "%s", error);
     return EXIT_FAILED;

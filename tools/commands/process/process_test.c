@@ -11,7 +11,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <limits.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -258,18 +257,11 @@ static int add_file(struct test *test, size_t index)
 static int load_plugin(struct test *test)
 {
     const struct settings *settings = &test->settings->settings;
-    const char *file = settings->arguments.items[0];
-    char path[PATH_MAX], error[ERROR_TEXT_SIZE];
-    if (!realpath(file, path)) {
-        command_error(settings, "cannot load %s: %s", file, strerror(errno));
-        return EXIT_FAILED;
-    }
-    if (plugin_check(file, error, sizeof(error)) ||
-        plugin_load(&test->plugin, path, file, error, sizeof(error))) {
-        command_error(settings, "%s", error);
-        return EXIT_FAILED;
-    }
-    return EXIT_DONE;
+    char error[ERROR_TEXT_SIZE];
+    if (plugin_load_file(&test->plugin, settings->arguments.items[0], error, sizeof(error)) == 0)
+        return EXIT_DONE;
+    command_error(settings, "%s", error);
+    return EXIT_FAILED;
 }
 
 /* Check that the file has the processor that --name asks for. Returns an exit code. */
