@@ -203,12 +203,22 @@ def test_members_that_come_and_go_politely_read_nothing_twice():
         assert not doubles(got), doubles(got)[:5]
 
 
+def commit_all(members):
+    """Let each member commit what it has read; it may first have to find the broker again."""
+    for member in members:
+        harness.wait_until(lambda: member.ask("commit", r"(committed|refused).*")[1] == "committed", what="a commit")
+
+
 def test_kill9_of_the_broker_under_a_stable_group():
-    """Members go on by themselves, without a rebalance; committed offsets never go back."""
+    """Members go on by themselves, without a rebalance; committed offsets stay.
+
+    The members commit only when asked. After a lost connection librdkafka repeats an automatic commit, even if a newer
+    one has succeeded meanwhile, and so moves the offsets back itself.
+    """
     with harness.Broker(SETTINGS) as broker:
         topic, group = make_topic(broker), harness.unique("group")
         members = [Member(broker, group, topic, f"client.id=m{n}", "reconnect.backoff.max.ms=200",
-                          "partition.assignment.strategy=range") for n in range(3)]
+                          "partition.assignment.strategy=range", "enable.auto.commit=false") for n in range(3)]
         shares = wait_shared(broker, group, [2, 2, 2])
         for number, member in enumerate(members):
             harness.wait_until(lambda: member.assignment() == shares[f"m{number}"], what="a member's partitions")
@@ -217,20 +227,20 @@ def test_kill9_of_the_broker_under_a_stable_group():
         highest = [-1] * PARTITIONS
         for _ in range(4):
             wait_for_more(members)
-            harness.wait_until(lambda: sum(committed(broker, group, topic)) > sum(highest), what="a further commit")
+            commit_all(members)
             before = committed(broker, group, topic)
+            assert before != highest and all(b >= a for a, b in zip(highest, before)), f"{highest}, then {before}"
             broker.restart(crash=True)
-            after = committed(broker, group, topic)
-            assert all(b >= a for a, b in zip(highest, before)), f"{highest} went back to {before}"
-            assert all(b >= a for a, b in zip(before, after)), f"{before} went back to {after}"
-            highest = after
+            highest = committed(broker, group, topic)
+            assert highest == before, f"{before} became {highest}"
         wait_for_more(members)
         values = load.stop()
         got = wait_read(members, values)
         assert wait_shared(broker, group, [2, 2, 2]) == shares
         assert [member.changes() for member in members] == calm, [member.changes() for member in members]
         assert not doubles(got), doubles(got)[:5]
-        harness.wait_until(lambda: sum(committed(broker, group, topic)) == len(values), what="everything committed")
+        commit_all(members)
+        assert sum(committed(broker, group, topic)) == len(values)
 
 
 def kill_in_rebalances(name, *settings, static=False):
