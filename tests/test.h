@@ -34,6 +34,20 @@ static void test_leaks_fail(void)
         abort();
 }
 
+/* Criterion needs libgit2 only for the diffs of <criterion/new/assert.h>, which no test uses. Its
+ * start parses the system's certificates, for each test, and takes longer than most tests. */
+int git_libgit2_init(void) __attribute__((weak));
+int git_libgit2_init(void)
+{
+    return 1;
+}
+
+int git_libgit2_shutdown(void) __attribute__((weak));
+int git_libgit2_shutdown(void)
+{
+    return 0;
+}
+
 /* Append text to an array of char: SAY(play->said, "%d", 7). */
 #define SAY(said, ...) test_say((said), sizeof(said), __VA_ARGS__)
 static inline void test_say(char *said, size_t size, const char *format, ...) PRINTF_LIKE(3, 4);
