@@ -1,7 +1,7 @@
 # One line for each target: NAME is fuzz_NAME.c with the corpus in corpus/NAME/, and what it links. With clang and
 # AddressSanitizer each is a libFuzzer program that runs its corpus and a fixed number of mutations, and at the long
 # level searches from a new seed, which it prints. In other builds it runs its corpus once.
-# To search longer: `build/asan/tests/fuzz/fuzz_codec -max_total_time=600 found tests/fuzz/corpus/codec`.
+# To search longer: `build/asan_all/tests/fuzz/fuzz_codec -max_total_time=600 found tests/fuzz/corpus/codec`.
 
 # The code that feeds the broker has no coverage counters, because the fuzzer must not count it.
 # gcc needs 12 s for grammar.c with optimization=3.
@@ -33,7 +33,8 @@ foreach name, dependencies : fuzz_targets
     test('fuzz_' + name, program, suite: 'fuzz', args: corpus, timeout: 120)
     continue
   endif
-  test('fuzz_' + name, search, suite: 'fuzz', args: [program, corpus, '-seed=1', '-runs=2000'], timeout: 120)
+  test('fuzz_' + name, search, suite: ['fuzz', 'sanitized'], timeout: 120,
+    args: [program, corpus, '-seed=1', '-runs=2000'])
   test('fuzz_' + name + '_search', search, suite: ['search', 'long'], timeout: 120,
     args: [program, corpus, '-max_total_time=30', '-timeout=5'])
 endforeach

@@ -2,8 +2,12 @@
 storage_headers_dep = storage_dep.partial_dependency(compile_args: true, includes: true, sources: true)
 
 # A seed takes about ten times as long with sanitizers, which look for errors that most seeds would show. So a sixth of
-# the seeds is enough there.
-part = get_option('b_sanitize') == 'none' ? 1 : 6
+# the seeds is enough there, and fewer without optimization.
+part = 1
+if get_option('b_sanitize') != 'none'
+  part = get_option('optimization') == '0' ? 20 : 6
+endif
+sanitized = ['sim', 'sanitized']
 
 # The simulated machine: disk, clock, timers and random numbers (machine/sim.h).
 sim_lib = static_library('sim', ['machine/sim.c', 'machine/disk_sim.c'], include_directories: root_include,
@@ -32,7 +36,7 @@ history_lib = static_library('history', ['storage/history.c', 'storage/damage.c'
   dependencies: storage_headers_dep, build_by_default: false)
 sim_storage = executable('sim_storage', 'storage/sim_storage.c', link_with: history_lib, dependencies: sim_dep,
   build_by_default: false)
-test('sim_storage', sim_storage, suite: 'sim', args: ['1', (700 / part).to_string(), '1000'], timeout: 300)
+test('sim_storage', sim_storage, suite: sanitized, args: ['1', (700 / part).to_string(), '1000'], timeout: 300)
 test('sim_storage_twice', sim_storage, suite: 'sim', args: ['5000', (50 / part).to_string(), '1000', '--twice'],
   timeout: 300)
 foreach lie : ['sync', 'sync_dir', 'durable']
@@ -43,7 +47,8 @@ endforeach
 # A compacted topic; `build/tests/sim/sim_compaction FIRST-SEED COUNT OPERATIONS`.
 sim_compaction = executable('sim_compaction', 'storage/sim_compaction.c', link_with: history_lib,
   dependencies: sim_dep, build_by_default: false)
-test('sim_compaction', sim_compaction, suite: 'sim', args: ['1', (200 / part).to_string(), '1000'], timeout: 300)
+test('sim_compaction', sim_compaction, suite: sanitized, args: ['1', (200 / part).to_string(), '1000'],
+  timeout: 300)
 test('sim_compaction_twice', sim_compaction, suite: 'sim', args: ['5000', '20', '1000', '--twice'],
   timeout: 300)
 
@@ -83,7 +88,7 @@ endif
 # everything later; `build/tests/sim/sim_processors FIRST-SEED COUNT`.
 sim_processors = executable('sim_processors', 'processors/sim_processors.c',
   dependencies: [engine_dep], build_by_default: false)
-test('sim_processors', sim_processors, suite: 'sim', args: ['1', '12'], timeout: 300)
+test('sim_processors', sim_processors, suite: sanitized, args: ['1', part == 20 ? '2' : '12'], timeout: 300)
 
 # The example processors process the same input with and without crashes;
 # `build/tests/sim/sim_operators FIRST-SEED COUNT`.
@@ -109,22 +114,23 @@ cluster_libs = [cluster_lib, memory_broker_lib]
 sim_broker = executable('sim_broker', ['broker/sim_broker.c', 'broker/sim_admin.c', 'broker/sim_consumer.c',
   'broker/sim_metadata.c', 'broker/sim_producer.c', 'broker/sim_scanner.c'],
   link_with: cluster_libs, dependencies: [sim_dep, broker_dep], build_by_default: false)
-test('sim_broker', sim_broker, suite: 'sim', args: ['1', (20 / part).to_string(), '20000'], timeout: 300)
+test('sim_broker', sim_broker, suite: sanitized, args: ['1', (20 / part).to_string(), '20000'], timeout: 300)
 
 # Transactions are atomic in spite of kills and power cuts; `build/tests/sim/sim_transactions FIRST-SEED COUNT STEPS`.
 sim_transactions = executable('sim_transactions', ['broker/sim_transactions.c', 'broker/sim_txn_producer.c',
   'broker/sim_txn_reader.c'], link_with: cluster_libs, dependencies: [sim_dep, broker_dep], build_by_default: false)
-test('sim_transactions', sim_transactions, suite: 'sim', args: ['1', (50 / part).to_string(), '20000'], timeout: 300)
+test('sim_transactions', sim_transactions, suite: sanitized, args: ['1', (50 / part).to_string(), '20000'],
+  timeout: 300)
 
 # Groups and their offsets; `build/tests/sim/sim_groups FIRST-SEED COUNT STEPS`.
 sim_groups = executable('sim_groups', ['broker/sim_groups.c', 'broker/sim_group_deleter.c'],
   link_with: cluster_libs, dependencies: [sim_dep, broker_dep], build_by_default: false)
-test('sim_groups', sim_groups, suite: 'sim', args: ['1', (150 / part).to_string(), '15000'], timeout: 300)
+test('sim_groups', sim_groups, suite: sanitized, args: ['1', (150 / part).to_string(), '15000'], timeout: 300)
 
 # A share group; `build/tests/sim/sim_shares FIRST-SEED COUNT STEPS`.
 sim_shares = executable('sim_shares', ['broker/sim_shares.c', 'broker/sim_share_member.c', 'broker/share_model.c'],
   link_with: cluster_libs, dependencies: [sim_dep, broker_dep], build_by_default: false)
-test('sim_shares', sim_shares, suite: 'sim', args: ['1', (60 / part).to_string(), '12000'], timeout: 300)
+test('sim_shares', sim_shares, suite: sanitized, args: ['1', (60 / part).to_string(), '12000'], timeout: 300)
 
 # New seeds. Each test prints the first one, and for a failure the command that repeats it.
 foreach program : [sim_storage, sim_compaction, sim_broker, sim_transactions, sim_groups, sim_shares]

@@ -73,13 +73,12 @@ client_tests = {
   'security/tls_stores': 300,
   'security/tokens': 300,
 }
-# The broker gets from these what it gets from the other tests, so tools/check leaves the suite `commands` out of the
-# build with sanitizers.
-command_tests = ['cli_admin', 'cli_bench', 'cli_client', 'cli_records', 'cluster_fetch', 'cluster_produce',
-  'console_page', 'top', 'volume']
+# These reach the code that only a real process runs: sockets, TLS, the control API, worker processes. So tools/check
+# also runs them with sanitizers, as the long level does with all tests.
+sanitized_tests = ['file_ranges', 'login', 'process', 'sql', 'tls_stores']
 foreach path, seconds : client_tests
   name = fs.name(path)
-  test(name, python, args: files(path + '.py'), suite: name in command_tests ? ['wire', 'commands'] : ['wire'],
+  test(name, python, args: files(path + '.py'), suite: name in sanitized_tests ? ['wire', 'sanitized'] : ['wire'],
     protocol: 'tap', env: wire_env, depends: client_programs + example_modules, timeout: seconds,
     priority: name == 'kafka_tools' ? 2 : 1) # the longest test starts first
 endforeach

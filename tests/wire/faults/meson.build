@@ -8,31 +8,27 @@ fault_programs = wire_programs + example_modules + [
 
 # Name and timeout in seconds. Each is short here; its first lines say how to run it for long.
 fault_tests = {
-  'byte_flip': 600,
-  'dump_segments': 300,
-  'fail_call': 300,
-  'hardship': 300,
-  'large_requests': 300,
-  'many_connections': 120,
-  'service': 300,
-}
-# These look at the data after kills, restarts and on other file systems. They find nothing more with a sanitizer,
-# because the simulations run the same code, so tools/check leaves the suite `restarts` out there.
-restart_tests = {
   'backup': 300,
   'big_restart': 300,
+  'byte_flip': 600,
   'compaction': 600,
+  'dump_segments': 300,
+  'fail_call': 300,
   'file_systems': 300,
+  'hardship': 300,
   'kill9': 600,
   'kill9_cluster': 600,
   'kill9_hashtags': 600,
   'kill9_operators': 600,
   'kill9_sql': 600,
+  'large_requests': 300,
+  'many_connections': 120,
   'many_partitions': 300,
   'power_cut': 300,
   'restore': 300,
+  'service': 300,
 }
-foreach name, seconds : fault_tests + restart_tests
-  test(name, python, args: files(name + '.py'), suite: name in restart_tests ? ['wire', 'restarts'] : ['wire'],
-    protocol: 'tap', env: wire_env, depends: fault_programs, timeout: seconds, priority: 1)
+foreach name, seconds : fault_tests
+  test(name, python, args: files(name + '.py'), suite: 'wire', protocol: 'tap', env: wire_env,
+    depends: fault_programs, timeout: seconds, priority: 1)
 endforeach

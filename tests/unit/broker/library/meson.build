@@ -4,5 +4,6 @@ if criterion_dep.found()
     include_directories: root_include, override_options: ['optimization=0'],
     c_args: ['-Wno-conversion', '-Wno-sign-compare'],
     link_args: ['-Wl,--wrap=malloc', '-Wl,--wrap=calloc', '-Wl,--wrap=realloc'], build_by_default: false)
-  test('alone', test_alone, suite: 'unit', protocol: 'tap', args: ['--tap', '--jobs', '1'], timeout: 600)
+  test('alone', test_alone, suite: ['unit', 'sanitized'], protocol: 'tap', args: ['--tap', '--jobs', '1'],
+    timeout: 600)
 endif
