@@ -272,6 +272,7 @@ int topics_ask_ends(struct mirror *mirror)
     if (!code)
         code = offsets_find(&mirror->source.admin, &ends, RD_KAFKA_OFFSET_END);
     mirror_foreach (mirror, partition) {
+        CHECK(at < ends.count);
         partition->end = ends.items[at++].high;
         if (code || partition->end >= copy_map_end(&partition->map).source)
             continue;

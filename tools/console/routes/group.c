@@ -51,7 +51,8 @@ void group_describe(struct console *console, struct http *http, const char *name
     struct failure failure = { .error = cluster_partitions(cluster, &partitions) };
     if (!failure.error)
         failure = group_info_fetch(&reader->session, &partitions, name, &group);
-    if (!reader_finish(&console->readers, reader, failure))
+    (void)reader_finish(&console->readers, reader, failure);
+    if (!failure.error)
         failure = (struct failure){ .error = cluster_ends(cluster, &partitions, &group, 1, &ends) };
     if (failure.error)
         cluster_failed(cluster, http, name, failure.error, failure.text[0] ? failure.text : NULL);
