@@ -40,10 +40,10 @@ struct sql_execution {
      *     -EIO      the topic, the registry or the catalog can't be read */
     int status;
     struct sql_error error;
-    struct bytes topic; /* whose records give the columns: FROM TOPIC, DESCRIBE; or null */
+    struct bytes topic;     /* whose records give the columns: FROM TOPIC, DESCRIBE; or null */
     struct out declaration; /* of a CREATE; for a SELECT, those of all that it reads */
-    bool inferred;       /* the columns of `declaration` were found in records */
-    const char *columns; /* as page.h writes them; or NULL */
+    bool inferred;          /* the columns of `declaration` were found in records */
+    const char *columns;    /* as page.h writes them; or NULL */
     struct out rows, message;
     struct sql_script script; /* declares what a SELECT reads, or see sql_execution_write */
 
