@@ -44,13 +44,8 @@ void sql_describe(struct out *out, const struct sql_relation *relation)
 
 void sql_describe_topic(struct out *out, const struct sql_relation *relation)
 {
-    static const char *const formats[] = { [FORMAT_JSON] = "JSON",
-        [FORMAT_DELIMITED] = "delimited text",
-        [FORMAT_RAW] = "plain values",
-        [FORMAT_AVRO] = "Avro",
-        [FORMAT_PROTOBUF] = "Protobuf" };
     out_printf(out, "%s %.*s: the topic %.*s, with %s.",
         relation->kind == RELATION_TABLE ? "Table" : "Stream", (int)relation->name.len,
         (const char *)relation->name.data, (int)relation->topic.len,
-        (const char *)relation->topic.data, formats[relation->format]);
+        (const char *)relation->topic.data, sql_format_description(relation->format));
 }

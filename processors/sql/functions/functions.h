@@ -2,8 +2,8 @@
  * functions.h - the tables of scalar functions and operators.
  *
  * To add a function, write it and add a row for each of its signatures to the table of its file:
- * see struct sql_function. All engines call it through that row. A new table also needs a line
- * here, in functions.c and in meson.build.
+ * see struct sql_function in language/eval.h. All engines call it through that row. A new table
+ * also needs a line here, in functions.c and in meson.build.
  */
 #ifndef PROCESSORS_SQL_FUNCTIONS_FUNCTIONS_H
 #define PROCESSORS_SQL_FUNCTIONS_FUNCTIONS_H

@@ -163,15 +163,25 @@ const struct sql_relation *sql_declare_topic(struct arena *arena, struct bytes t
     return relation;
 }
 
+static const struct {
+    const char *name, *description;
+} formats[] = {
+    [FORMAT_JSON] = { "json", "JSON" },
+    [FORMAT_DELIMITED] = { "delimited", "delimited text" },
+    [FORMAT_RAW] = { "raw", "plain values" },
+    [FORMAT_AVRO] = { "avro", "Avro" },
+    [FORMAT_PROTOBUF] = { "protobuf", "Protobuf" },
+};
+
+const char *sql_format_description(enum sql_format format)
+{
+    return formats[format].description;
+}
+
 static enum sql_format format_of(struct bytes name)
 {
-    static const char *const names[] = { [FORMAT_JSON] = "json",
-        [FORMAT_DELIMITED] = "delimited",
-        [FORMAT_RAW] = "raw",
-        [FORMAT_AVRO] = "avro",
-        [FORMAT_PROTOBUF] = "protobuf" };
-    for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
-        if (word_equal(name, names[i]))
+    for (size_t i = 0; i < ARRAY_COUNT(formats); i++) {
+        if (word_equal(name, formats[i].name))
             return (enum sql_format)i;
     }
     return name.len ? FORMAT_RAW : FORMAT_JSON; /* ksqlDB's KAFKA is the bare value */

@@ -17,6 +17,8 @@ enum sql_relation_kind {
 };
 
 enum sql_format { FORMAT_JSON, FORMAT_DELIMITED, FORMAT_RAW, FORMAT_AVRO, FORMAT_PROTOBUF };
+/* Return the name of a format as it stands in a sentence. */
+const char *sql_format_description(enum sql_format format);
 
 /* Whether records begin with the id of their schema: see remote/registry.h. */
 enum sql_framing {
