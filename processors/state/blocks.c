@@ -25,12 +25,12 @@
 enum {
     CHUNK_UNITS_MIN = 1024 / BLOCK_UNIT,
     CHUNK_UNITS_MAX = 1 << BLOCK_UNIT_BITS,
-    CHUNK_SHARE = 4, /* a new chunk has at most 1/4 of the memory in use */
+    CHUNK_SHARE = 4, /* a new chunk is at most 1/4 of the memory in use */
     CHUNKS_MAX = 1 << (32 - BLOCK_UNIT_BITS),
     ALONE_UNITS = CHUNK_UNITS_MAX / 8, /* a larger block gets a chunk of its own */
     BLOCK_UNITS_MIN = 2,
-    EXACT_LISTS = 32,    /* lists[i] has blocks of exactly i units, if i is less */
-    CHUNK_OVERHEAD = 32, /* of malloc, `chunks` and `sizes` */
+    EXACT_LISTS = 32,    /* below this, lists[i] has blocks of exactly i units */
+    CHUNK_OVERHEAD = 32, /* bytes in malloc, `chunks` and `sizes` */
 };
 #define FLAG_FREE        (UINT32_C(1) << 30)
 #define FLAG_BEFORE_FREE (UINT32_C(1) << 31) /* the block before this one is free */
@@ -108,7 +108,7 @@ static void list_remove(struct blocks *blocks, block_ref block, uint32_t units)
         blocks->list_bits &= ~(UINT64_C(1) << list);
 }
 
-/* Make a free block of `units` at `block`, where the block before it is in use. */
+/* Mark `units` at `block` as a free block. The preceding block must be in use. */
 static void add_free(struct blocks *blocks, block_ref block, uint32_t units)
 {
     uint32_t *after = word_after(blocks, block, units);
@@ -148,8 +148,7 @@ void blocks_done(struct blocks *blocks)
     *blocks = (struct blocks){ 0 };
 }
 
-/* Add a chunk with one free block that has at least `units`. It is in no list. Returns this
- * block. */
+/* Add a chunk and return its only block: free, at least `units` large, and in no list yet. */
 static block_ref add_chunk(struct blocks *blocks, uint32_t units)
 {
     size_t chunk = 0, wanted = blocks->bytes / BLOCK_UNIT / CHUNK_SHARE;
@@ -172,7 +171,7 @@ static block_ref add_chunk(struct blocks *blocks, uint32_t units)
     blocks->bytes += wanted * BLOCK_UNIT + CHUNK_OVERHEAD;
     block_ref block = (block_ref)(chunk << BLOCK_UNIT_BITS) + 1;
     *word_before(blocks, block) = (uint32_t)wanted - 1;
-    /* The last word of the chunk is that of a block without units. */
+    /* The chunk ends with the header of a block of size 0. */
     *word_after(blocks, block, (uint32_t)wanted - 1) = 0;
     return block;
 }
@@ -199,7 +198,7 @@ static void set_front(struct blocks *blocks, block_ref block, uint32_t units)
         *word_before(blocks, block) = units;
 }
 
-/* Join a block with its free neighbours, and keep it for other blocks. */
+/* Merge a block with its free neighbours, and make it available for reuse. */
 static void return_block(struct blocks *blocks, block_ref block)
 {
     uint32_t *word = word_before(blocks, block), units = *word & BLOCK_SIZE_MASK;

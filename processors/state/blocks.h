@@ -1,9 +1,9 @@
 /*
- * blocks.h - memory in blocks of any size, which 32-bit numbers refer to.
+ * blocks.h - an allocator whose blocks, of any size, are addressed by 32-bit references.
  *
- * The blocks are in chunks. A chunk is larger if there are more of them, up to 2 MiB, and large
- * chunks have huge pages. Free blocks that are neighbours are joined, and a chunk without blocks is
- * freed. A block takes 4 bytes more than its own size, together rounded up to 8.
+ * Blocks are cut from chunks. New chunks get larger as more memory is in use, up to 2 MiB, and
+ * large chunks use huge pages. Adjacent free blocks are merged, and an empty chunk is freed. Each
+ * block has a header of 4 bytes; the total is rounded up to a multiple of 8.
  */
 #ifndef PROCESSORS_STATE_BLOCKS_H
 #define PROCESSORS_STATE_BLOCKS_H
@@ -23,16 +23,16 @@ enum {
 /* A zeroed struct is valid and empty. */
 struct blocks {
     size_t count;     /* number of blocks in use */
-    uint8_t **chunks; /* by the upper bits of a block_ref; NULL: unused */
-    uint32_t *sizes;  /* of the chunks, in units */
+    uint8_t **chunks; /* indexed by the upper bits of a block_ref; NULL: unused */
+    uint32_t *sizes;  /* size of each chunk, in units */
     size_t chunk_count, chunk_capacity, size_capacity;
     uint64_t list_bits;           /* bit i is set if lists[i] is not empty */
     block_ref lists[BLOCK_LISTS]; /* free blocks by size */
     block_ref front;              /* free memory from which most blocks are cut */
     uint32_t front_units;
-    size_t bytes; /* memory in use, with the free blocks */
-    /* Set by the owner to a block. If it is freed and joined with others, `cursor` changes to the
-     * free block that contains it. */
+    size_t bytes; /* memory in use, including free blocks */
+    /* A block at which the owner continues a walk. If that block is freed and merged with others,
+     * `cursor` moves to the merged block. */
     block_ref cursor;
 };
 
@@ -49,18 +49,17 @@ static inline void *blocks_at(const struct blocks *blocks, block_ref block)
            (size_t)(block & ((1u << BLOCK_UNIT_BITS) - 1)) * BLOCK_UNIT;
 }
 
-/* A word before each block has its size in units, with this word, and two flags. */
+/* The header word of a block holds its size in units, header included, and two flags. */
 enum { BLOCK_SIZE_MASK = (1 << 30) - 1 };
-/* Return how many bytes a block has: up to 15 more than requested, if these are at least 5. */
+/* Return the usable size of a block. It exceeds a request of 5 bytes or more by at most 15. */
 static inline size_t block_size(const void *memory)
 {
     uint32_t units = ((const uint32_t *)memory)[-1] & BLOCK_SIZE_MASK;
     return (size_t)units * BLOCK_UNIT - sizeof(uint32_t);
 }
 
-/* Return the block that follows in the order of memory, after `block` or blocks->cursor. With the
- * number of a chunk << BLOCK_UNIT_BITS, return its first block, or that of a later chunk. Returns 0
- * at the end. */
+/* Return the next block in address order after `block`, which may be blocks->cursor; 0 at the end.
+ * Pass a chunk number << BLOCK_UNIT_BITS to get the first block of that chunk or of a later one. */
 block_ref blocks_next(const struct blocks *blocks, block_ref block);
 
 #endif

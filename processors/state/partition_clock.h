@@ -34,7 +34,7 @@ static inline bool partition_time_valid(int64_t ts)
 }
 
 /* Add the timestamp of the next record. An invalid one changes nothing. Returns true if this record
- * shows that the unconfirmed timestamp of an earlier record never counts. */
+ * causes an earlier, unconfirmed timestamp to be discarded. */
 static inline bool partition_clock_add(struct partition_clock *clock, int64_t ts, int64_t jump_max)
 {
     int64_t before = clock->unconfirmed;

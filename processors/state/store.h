@@ -26,18 +26,19 @@
 enum { STORE_KEY_MAX = 65536 };
 
 /*
- * The record key to which a row belongs, as hashes: if the input topic gets more partitions, the
- * row moves to the task that gets the records with this key. The key of most rows is the record key
- * itself. Then the hashes are not stored, but computed when they are needed.
+ * `home` holds the hashes of the record key to which a row belongs: if the input topic gets more
+ * partitions, the row moves to the task that gets the records with this key. Most rows have the
+ * record key as their own key. Their hashes are not stored, but computed when needed.
  */
 #define HOME_ROW_KEY UINT64_C(0) /* the record key is the key of the row */
 #define HOME_NONE    UINT64_C(1) /* there was no record key: the row stays with its task */
-/* Any other value: bit 63, the 31 bits of murmur2 as Kafka's Java client uses them, and CRC-32. */
+/* Any other value packs bit 63, the 31 bits of murmur2 that Kafka's Java client uses, and
+ * CRC-32. */
 
 /* A row, as a record of the changelog holds it. */
 struct store_row {
     struct bytes key, value; /* value.data NULL: the row is deleted */
-    int64_t time;            /* the current time of the change: see millrace/processor.h */
+    int64_t time;            /* the processor's time at the change: see millrace/processor.h */
     uint64_t home;
 };
 
@@ -77,8 +78,8 @@ struct store_ops {
     /* Load the rows of these keys into the cache, because they will probably be used soon. Keys can
      * be null, or missing in the store. NULL: the store can't do this. */
     void (*prefetch)(const struct state_store *store, const struct bytes *keys, size_t count);
-    /* Return the part of a changelog key that is the key of the row: see HOME_ROW_KEY. data NULL:
-     * the row has none. NULL: it is the whole key. */
+    /* Return the row's own key within a changelog key (data NULL: it has none); see HOME_ROW_KEY.
+     * If this function is NULL, the two keys are the same. */
     struct bytes (*own_key)(struct bytes changelog_key);
 };
 

@@ -2,7 +2,7 @@
  * store_read.h - reads the rows of a store for people and other programs: `millrace process query`.
  *
  * A read is made of many short calls, between which the task processes records. Rows come in no
- * particular order. A row that exists all the time comes once, whatever else changes. There are two
+ * particular order. A row that exists throughout the read is returned exactly once. There are two
  * exceptions: if the task is restored during the read, rows can be missing or come twice; and a
  * late record can hide its key in a hopping window.
  */
@@ -43,7 +43,7 @@ struct store_read {
     /* Read only the windows that contain this time, and the values that a timed store had then. */
     int64_t time;
     struct state_cursor cursor;
-    /* The store lowers it for each row at which it looks, and returns when it is 0 or less. */
+    /* Work budget: the store lowers it for each row that it visits, and returns at 0 or less. */
     int64_t effort;
     bool done; /* set by the store: there are no more rows */
     void (*each)(struct store_read *read, const struct state_row *row);
@@ -51,8 +51,8 @@ struct store_read {
 
 /* Encode a row, and append it to `out`. */
 void state_row_write(const struct state_row *row, struct out *out);
-/* Decode a row, and remove it from the start of `from`, into which *ret points. Returns -EBADMSG if
- * it is damaged. */
+/* Decode a row from the start of `from` and advance `from`. *ret points into those bytes. Returns
+ * -EBADMSG if the row is damaged. */
 int state_row_read(struct bytes *from, struct state_row *ret) MUST_CHECK;
 
 #endif

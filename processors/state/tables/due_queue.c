@@ -7,8 +7,8 @@
 
 __extension__ typedef unsigned __int128 item_rank;
 
-/* Return a number that orders the items. One comparison needs no branches, which the processor
- * could not predict. */
+/* Return the sort key of an item as one integer, so that comparisons need no branches, which the
+ * CPU could not predict. */
 static item_rank rank_of(const struct due_item *item)
 {
     uint64_t at = (uint64_t)item->at ^ UINT64_C(1) << 63; /* negative times come first */

@@ -1,7 +1,7 @@
 /*
  * due_queue.h - finds the rows of a key-value table that are due next, such as timers and sessions.
  *
- * The queue does not follow the changes of the rows. Instead, its owner looks at the row when an
+ * The queue is not updated when rows change. Instead, its owner checks the row when an
  * item becomes the first one. If the row is gone, it drops the item. If the row is due later now,
  * it adds an item for this time and drops the old one. So a row whose time moves forward needs no
  * change in the queue. The owner only has to keep this invariant: each row has an item whose time
@@ -18,7 +18,7 @@
 
 struct due_item {
     int64_t at;
-    uint64_t order; /* decides between items with the same time: a hash of the row's key */
+    uint64_t order; /* breaks ties: a hash of the row's key */
     struct kv_handle row;
 };
 

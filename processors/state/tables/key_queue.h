@@ -28,8 +28,8 @@ struct key_queue {
     struct state_store *store;
     /* Find the first window of a key. Returns false if the key has no windows. */
     bool (*find)(struct state_store *store, struct kv_handle handle, struct key_window *ret);
-    /* Load into the cache what `find` will need for a key. Called twice: first, and again with
-     * `soon`. NULL: the store can't do this. */
+    /* Prefetch what `find` will read for a key. Called twice: early, and with `soon` set just
+     * before `find`. May be NULL. */
     void (*prefetch)(const struct state_store *store, struct kv_handle handle, bool soon);
     /* Each key has an item here, or is in `due`. The time of the item is not after the closing time
      * of the key's first window. */
@@ -42,8 +42,8 @@ void key_queue_done(struct key_queue *queue);
 size_t key_queue_bytes(const struct key_queue *queue);
 /* Add a key, or note that its first window closes earlier than before. */
 void key_queue_add(struct key_queue *queue, struct kv_handle handle);
-/* Return when the next window closes; INT64_MAX if there is none. If this is after `until`, the
- * result can be too early, but also after `until`. */
+/* Return when the next window closes; INT64_MAX if there is none. If that is after `until`, the
+ * result is only a lower bound, which is also after `until`. */
 int64_t key_queue_next(struct key_queue *queue, int64_t until);
 /* Find the window that closes next. Returns false if the watermark has not reached its closing
  * time. */

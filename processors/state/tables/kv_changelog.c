@@ -25,11 +25,11 @@
 #include "protocol/base/mem.h"
 
 enum {
-    LOG_FACTOR = 2,       /* the changelog can have this many times the size of all rows */
+    LOG_FACTOR = 2,       /* limit of the changelog, as a multiple of the size of all rows */
     LOG_PARTS_WANTED = 8, /* less than KV_LOG_PARTS, because a growing table needs more parts */
     LOG_VISITS = 16,      /* rows that a write batch visits for each row that it changes */
     DIRTY_AHEAD = 8,
-    BEFORE_KEEP_MAX = 64 << 10, /* free the memory of kv_table.before if it has more */
+    BEFORE_KEEP_MAX = 64 << 10, /* kv_table.before is freed if it has grown larger */
 };
 
 static size_t log_limit(const struct kv_table *table)
@@ -109,8 +109,7 @@ static void write_old_rows(struct kv_table *table, store_row_fn *each, void *con
     }
 }
 
-/* Return the current block of a row that has changed in this write batch: its `index` in `dirty`.
- * Load that of a later one into the cache. */
+/* Return the current block of the row dirty[index], and prefetch a later dirty row. */
 static block_ref changed_row(const struct kv_table *table, size_t index)
 {
     block_ref row = table->dirty[index];
@@ -136,7 +135,7 @@ void kv_table_each_change(struct kv_table *table, store_row_fn *each, void *cont
 void kv_table_clear_changes(struct kv_table *table)
 {
     struct kv_log *log = &table->log;
-    /* Without changes there is nothing to keep, or the write batch was undone. */
+    /* No dirty rows: either nothing changed or the write batch was undone. */
     for (size_t i = 0; table->dirty_count && i < log->again_count; i++)
         kv_log_add(table, log->again[i], table->store.log_next);
     if (table->dirty_count)

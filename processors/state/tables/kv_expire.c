@@ -1,18 +1,18 @@
 /*
  * Drops the rows of a key-value table whose time to live has ended.
  *
- * The table has, for each chunk of its memory, the limits of the times of the rows in it. Rows
- * that were stored one after the other are neighbours in memory, so mostly all rows of a chunk are
- * gone at nearly the same time. Then the table visits each row of the chunk once. If the times of a
- * chunk differ more, it visits the chunk CHECKS times during a time to live. In this time each row
- * either changes or is dropped, so the costs for each change are limited, too.
+ * For each chunk of its memory the table keeps the oldest and the newest time of the rows in it.
+ * Rows that were stored in sequence are adjacent, so the rows of a chunk usually expire at nearly
+ * the same time, and one visit drops them all. If their times differ more, the chunk is visited
+ * CHECKS times per time to live. Within that time each row either changes or is dropped, so the
+ * cost per change is bounded too.
  */
 #include "processors/state/tables/kv_row.h"
 #include "protocol/base/mem.h"
 
 enum {
     CHECKS = 8,
-    VISITS = 1 << 18, /* one call begins no other chunk after this many rows */
+    VISITS = 1 << 18, /* a call starts no further chunk after visiting this many rows */
     REMOVE_AHEAD = 16,
 };
 

@@ -1,10 +1,9 @@
 /*
  * The index of a key-value table: finds the row of a key.
  *
- * The slots are sorted by the hashes of the keys, with empty slots between them. The wanted
- * position of a hash is in proportion to it. If other hashes take this position, the slot is
- * further on. So a search ends at the first greater hash, and the index gets another size by one
- * pass over the slots.
+ * The slots are sorted by key hash, with empty slots between them. The ideal position of a hash is
+ * proportional to its value; if that position is taken, the slot lies further on. So a search ends
+ * at the first greater hash, and the index is resized in one pass over the slots.
  */
 #define XXH_INLINE_ALL /* the keys are short, so a call would take a large share of the time */
 #include <xxhash.h>
@@ -15,9 +14,9 @@
 enum {
     SIZE_MIN = 32,
     SLOTS_OF_LINE = 64 / sizeof(struct kv_slot), /* slots of a cache line */
-    CACHED_BYTES = 512 << 10, /* the cache of a processor core has a table of this size anyway */
+    CACHED_BYTES = 512 << 10,                    /* a smaller table stays in the CPU cache anyway */
     SPARE_MIN = 8,
-    SPARE_SHARE = 64, /* normally 1/64 of the slots are after the last position */
+    SPARE_SHARE = 64, /* normally 1/64 of the slots are overflow slots */
 };
 
 uint32_t kv_hash(struct bytes key)

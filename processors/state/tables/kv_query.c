@@ -2,12 +2,12 @@
  * kv_query.c - reads the rows of a key-value table for a query (store_read.h).
  *
  * The slots of the index are sorted by the hashes of the keys, whatever its size is. So the cursor
- * is the hash from which rows are missing, and rows with equal hashes come in one call.
+ * is the lowest hash that has not been read, and rows with equal hashes come in one call.
  */
 #include "processors/state/store_read.h"
 #include "processors/state/tables/kv_row.h"
 
-enum { EMPTY_SLOTS = 16 }; /* looking at so many slots without a row is like looking at one row */
+enum { EMPTY_SLOTS = 16 }; /* this many empty slots cost as much effort as one row */
 
 static void read_slot(const struct kv_table *table, const struct kv_slot *slot,
     struct store_read *read, kv_query_fn *each, void *context)

@@ -2,7 +2,7 @@
  * Restores a key-value table from its changelog.
  *
  * The row of a record is stored at once, but it gets into the index later, when RESTORE_AHEAD other
- * records have come. Meanwhile the processor loads the part of the index that belongs to the key.
+ * records have come. Meanwhile the CPU prefetches the part of the index that belongs to the key.
  * Without this, waiting for memory would take most of the time of a restart.
  */
 #include <errno.h>

@@ -15,19 +15,19 @@
 struct kv_row {
     int64_t time;
     uint32_t value_len : 24;
-    uint32_t unused : 4; /* bytes at the end of the block */
+    uint32_t unused : 4; /* padding bytes at the end of the block */
     uint32_t has_home : 1;
-    uint32_t deleted : 1;  /* in this write batch; the block still has the value */
+    uint32_t deleted : 1;  /* deleted in this write batch; the value is still there */
     uint32_t dirty : 1;    /* changed in this write batch */
-    uint32_t replaced : 1; /* by `successor` */
+    uint32_t replaced : 1; /* the row has moved to the block `successor` */
     union {
         struct {
             uint32_t part : 4;   /* index in kv_log.parts; 0: the changelog has no such row */
-            uint32_t place : 28; /* index in kv_table.places, if there are places */
+            uint32_t place : 28; /* index in kv_table.places, if the table has handles */
         };
         block_ref successor;
     };
-    uint8_t data[]; /* home, if the row has one; value, aligned to 8 bytes; key */
+    uint8_t data[]; /* record key hashes, if has_home; value, aligned to 8 bytes; key */
 };
 
 static inline struct kv_row *kv_row_at(const struct kv_table *table, block_ref row)
@@ -84,35 +84,35 @@ static inline size_t kv_record_size(const struct kv_row *row)
 
 /* ---- kv_table.c ------------------------------------------------------------------------------ */
 
-/* Store a row in a new block, which nothing refers to. */
+/* Write a row into a new block, without adding it to the table. */
 block_ref kv_write_row(struct kv_table *table, const struct store_row *row);
 void kv_free_row(struct kv_table *table, block_ref row);
 /* Add the row in a block. `at` comes from kv_index_find, which has not found its key. */
 void kv_add_row(struct kv_table *table, struct kv_slot *at, uint32_t hash, block_ref row);
 /* Replace the row of a slot by that of a new block. The caller must free the old block. */
 void kv_replace_row(struct kv_table *table, struct kv_slot *slot, block_ref by);
-/* Remove a row for ever. */
+/* Remove a row permanently. */
 void kv_remove_row(struct kv_table *table, block_ref row);
 /* Return whether kv_overwrite can change a row to `with`, whose value is not null. */
 static inline bool kv_has_size(const struct kv_row *row, const struct store_row *with)
 {
     return row->value_len == with->value.len && row->has_home == (with->home != HOME_ROW_KEY);
 }
-/* Overwrite the time, the home and the value of a row. */
+/* Overwrite the time, the record key hashes and the value of a row. */
 void kv_overwrite(struct kv_table *table, block_ref ref, const struct store_row *with);
 
 /* ---- kv_index.c ------------------------------------------------------------------------------ */
 
 uint32_t kv_hash(struct bytes key);
-/* Find the slot of the row with this key. If there is none, returns false, and *ret is the place
- * for kv_index_add. */
+/* Find the slot of the row with this key. If there is none, returns false and sets *ret to the slot
+ * to pass to kv_index_add. */
 bool kv_index_find(
     const struct kv_table *table, struct bytes key, uint32_t hash, struct kv_slot **ret);
 /* Return the slot that refers to a row. */
 struct kv_slot *kv_index_slot(const struct kv_table *table, block_ref row);
 /* Return the first slot that can have this hash or a greater one. */
 const struct kv_slot *kv_index_from(const struct kv_table *table, uint32_t hash);
-/* Load the slots of a hash into the cache; then, with the second function, the row. */
+/* Prefetch the slots for a hash, or, as the second stage, the row that they refer to. */
 void kv_index_prefetch(const struct kv_table *table, uint32_t hash);
 void kv_index_prefetch_row(const struct kv_table *table, uint32_t hash);
 void kv_index_add(struct kv_table *table, struct kv_slot *slot, uint32_t hash, block_ref row);
@@ -142,8 +142,8 @@ static inline void kv_finish_restore(struct kv_table *table)
 
 /* ---- kv_scan.c ------------------------------------------------------------------------------- */
 
-/* Keep the order of the rows, if there was a scan. kv_order_replace is called when a row gets
- * another block. */
+/* Maintain the key order of the rows, which exists after the first scan. Call kv_order_replace when
+ * a row moves to another block. */
 void kv_order_add(struct kv_table *table, block_ref row);
 void kv_order_replace(struct kv_table *table, block_ref row, block_ref by);
 void kv_order_remove(struct kv_table *table, block_ref row);
@@ -156,7 +156,7 @@ void kv_read_rows(struct state_store *store, struct store_read *read);
 
 /* ---- kv_expire.c ----------------------------------------------------------------------------- */
 
-/* Note that a row has this time. */
+/* Include a row's time in the time range of its chunk. */
 void kv_note_time(struct kv_table *table, block_ref row, int64_t time);
 
 #endif

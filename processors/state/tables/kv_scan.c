@@ -12,7 +12,7 @@
 enum { LEAF_ROWS = 128 };
 
 struct kv_leaf {
-    block_ref *rows; /* LEAF_ROWS */
+    block_ref *rows; /* room for LEAF_ROWS rows */
     size_t count;    /* not 0, unless there is no other leaf */
 };
 
@@ -71,7 +71,7 @@ static void remove_leaf(struct kv_table *table, size_t index)
     table->store.bytes -= LEAF_ROWS * sizeof(block_ref);
 }
 
-/* Append the rows of the next leaf from index `from` on, which must fit. */
+/* Move the rows of leaf `of`, from index `from` on, to the end of `leaf`. They must fit. */
 static void take_rows(struct kv_leaf *leaf, struct kv_leaf *of, size_t from)
 {
     memcpy(leaf->rows + leaf->count, of->rows + from, (of->count - from) * sizeof(block_ref));

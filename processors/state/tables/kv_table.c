@@ -13,7 +13,7 @@
 #include "protocol/base/mem.h"
 
 struct kv_place {
-    block_ref row;       /* of an unused place: the next unused one, as in kv_table.free_place */
+    block_ref row;       /* if the entry is unused: the next one, like kv_table.free_place */
     uint32_t generation; /* incremented when the row is removed */
 };
 
@@ -63,7 +63,7 @@ static bool find(struct kv_table *table, struct bytes key, uint32_t hash, struct
     return kv_index_find(table, key, hash, ret);
 }
 
-/* ---- places ---------------------------------------------------------------------------------- */
+/* ---- handles --------------------------------------------------------------------------------- */
 
 static void add_place(struct kv_table *table, block_ref row)
 {
@@ -102,7 +102,7 @@ struct kv_handle kv_table_handle(struct kv_table *table, struct bytes key)
             if (index->slots[i].row)
                 add_place(table, index->slots[i].row);
         }
-        CHECK(table->places); /* `row` has one */
+        CHECK(table->places); /* `row` has an entry */
     }
     return (struct kv_handle){ row->place, table->places[row->place].generation };
 }
@@ -156,11 +156,11 @@ void kv_remove_row(struct kv_table *table, block_ref row)
 
 /* ---- undo ------------------------------------------------------------------------------------ */
 
-/* Note that a row has changed, after the change. */
+/* Mark a row as dirty. Call it after the change. */
 static void note_change(struct kv_table *table, block_ref ref)
 {
     struct kv_row *row = kv_row_at(table, ref);
-    /* Both values of a key that changes twice count. So dirty_bytes is an upper bound. */
+    /* A key that changes twice is counted twice, so dirty_bytes is an upper bound. */
     table->store.dirty_bytes += kv_record_size(row);
     table->generation++;
     if (row->dirty)
@@ -193,7 +193,7 @@ static void undo_overwrite(struct undo_entry *undo)
     struct kv_row *row = kv_row_at(table, (block_ref)undo->a.number), before;
     size_t at = (size_t)undo->b.number;
     memcpy(&before, table->before.data + at, sizeof(before));
-    before.successor = row->successor; /* place and part have not changed */
+    before.successor = row->successor; /* `place` and `part` have not changed */
     undo_note(table, row, before.dirty);
     table->row_bytes -= kv_record_size(row);
     memcpy(row, table->before.data + at, table->before.len - at);
@@ -202,12 +202,12 @@ static void undo_overwrite(struct undo_entry *undo)
     table->before.len = at;
 }
 
-/* Let everything that refers to the row `from` refer to `to`. */
+/* Redirect all references from block `from` to block `to`. */
 static void move_row(struct kv_table *table, struct kv_slot *slot, block_ref from, block_ref to)
 {
     struct kv_row *old = kv_row_at(table, from), *row = kv_row_at(table, to);
     table->row_bytes += kv_record_size(row) - kv_record_size(old);
-    row->successor = old->successor; /* place and part */
+    row->successor = old->successor; /* copies `place` and `part` */
     row->replaced = 0;
     slot->row = to;
     if (table->places)

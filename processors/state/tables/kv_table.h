@@ -34,9 +34,9 @@ enum {
     KV_PREFETCH_MAX = 256,
 };
 
-/* Refers to a row, also after the table has changed. Once the row is deleted, the handle is not
- * valid any more, unless the deletion is undone. The indexes are small numbers: those of deleted
- * rows are used again. */
+/* A reference to a row that survives changes of the table. It becomes invalid when the row is
+ * deleted, unless the deletion is undone. Indexes stay small, because those of deleted rows are
+ * reused. */
 struct kv_handle {
     uint32_t index, generation;
 };
@@ -48,11 +48,11 @@ struct kv_slot {
 };
 struct kv_index {
     struct kv_slot *slots;
-    size_t size, spare; /* number of slots; `spare` of them are after the last position of a hash */
+    size_t size, spare;  /* number of slots for hashes, and of overflow slots after them */
     size_t count, limit; /* rows, and how many there can be before the index grows */
 };
 
-/* A part of the changelog. Each row belongs to the part that has its last record. */
+/* A range of the changelog. Each row belongs to the part that contains its latest record. */
 struct kv_log_part {
     int64_t begin; /* the records of the part are at this offset or later */
     size_t rows;   /* number of rows that belong to the part */
@@ -61,13 +61,13 @@ struct kv_log_part {
 
 /* The records that a restart reads. kv_changelog.c explains how the table keeps them short. */
 struct kv_log {
-    struct kv_log_part parts[KV_LOG_PARTS]; /* a ring without parts[0] */
+    struct kv_log_part parts[KV_LOG_PARTS]; /* a ring; parts[0] is unused */
     uint8_t first, last;                    /* the oldest and the newest part */
     size_t bytes;                           /* size of all parts */
-    size_t short_bytes;                     /* a changelog of this size is never too long */
+    size_t short_bytes;                     /* no rewriting while the changelog is this small */
     block_ref *again;                       /* old rows that this write batch writes again */
     size_t again_count, again_capacity;
-    size_t saved;      /* bytes saved for an old row that is larger than the changes */
+    size_t saved;      /* rewrite budget carried over for a large old row */
     size_t saved_next; /* `saved`, if this write batch is kept */
 };
 
@@ -85,19 +85,19 @@ struct kv_table {
     struct state_store store; /* must be the first member */
     int64_t ttl_ms;           /* 0: rows live for ever */
     int64_t now;              /* the greatest time for which rows were dropped */
-    size_t count;             /* number of rows, with those that this write batch deletes */
+    size_t count;             /* number of rows, including those deleted in this write batch */
     struct blocks rows;       /* the memory of the rows: see kv_row.h */
     struct kv_index index;
     size_t row_bytes;    /* size of the changelog, if it had one record for each row */
     uint64_t generation; /* incremented by every change, which ends all open scans */
 
-    struct kv_place *places; /* by the index of a handle; NULL until there is a handle */
+    struct kv_place *places; /* maps handles to rows; NULL until there is a handle */
     size_t place_count, place_capacity;
-    uint32_t free_place; /* 1 + index of the first unused place, or 0 */
+    uint32_t free_place; /* 1 + index of the first unused entry of `places`, or 0 */
 
     block_ref *dirty; /* rows changed in this write batch, in the order of first change */
     size_t dirty_count, dirty_capacity;
-    struct out before; /* the contents that rows had before they changed in place */
+    struct out before; /* old contents of rows that were overwritten, for undo */
     struct kv_log log;
     struct kv_restoring restoring[KV_RESTORING]; /* a ring */
     size_t restoring_first, restoring_count;
@@ -140,8 +140,8 @@ struct kv_handle kv_table_handle(struct kv_table *table, struct bytes key);
 /* Find the row of a handle. Returns false if the row has been deleted. */
 bool kv_table_row(const struct kv_table *table, struct kv_handle handle, struct store_row *ret);
 
-/* Load into the cache what kv_table_row needs for a handle: first its place and then, with `row`,
- * the row. */
+/* Prefetch what kv_table_row reads for a handle. Call it twice: without `row` for the entry in
+ * `places`, then with `row` for the row itself. */
 void kv_table_prefetch_handle(const struct kv_table *table, struct kv_handle handle, bool row);
 
 /* A scan in progress. It ends when the table changes. */
@@ -172,7 +172,7 @@ void kv_table_query(
 
 /* ---- changelog: a record holds the key and the value; a null value deletes the key ----------- */
 
-/* For the comments of these functions see struct store_ops. */
+/* See struct store_ops. */
 void kv_table_each_change(struct kv_table *table, store_row_fn *each, void *context);
 void kv_table_clear_changes(struct kv_table *table);
 int64_t kv_table_changelog_start(const struct kv_table *table);

@@ -21,7 +21,7 @@ enum { ROW_NONE = 0 };
 enum {
     ROW_REMOVED = 1,
     ROW_NULL = 2,   /* the value is null */
-    ROW_HOME = 4,   /* the row has a home: without this flag it is HOME_ROW_KEY */
+    ROW_HOME = 4,   /* has record key hashes; otherwise HOME_ROW_KEY is implied */
     ROW_NUMBER = 8, /* the row has a number: without this flag it is 0 */
 };
 struct row {
@@ -29,7 +29,7 @@ struct row {
     row_ref older, newer; /* children in the tree of the key's values: see row_tree.h */
     uint32_t value_len;
     uint32_t key_len : 24, flags : 8;
-    uint8_t data[]; /* home (u64) and number (u32), if the row has them; key; value */
+    uint8_t data[]; /* key hashes (u64) and number (u32), if flagged; key; value */
 };
 
 #define ROWS_NO_TIME INT64_MIN
@@ -43,7 +43,7 @@ struct row_segment {
     int64_t offset;      /* its rows are in the changelog at this offset or later */
     uint64_t begin;      /* value of row_log.written when the segment began */
     int64_t newest;      /* the greatest time of its rows; the owner can lower it */
-    int64_t checked;     /* for the owner; at first the value of row_log.now */
+    int64_t checked;     /* used by the owner; starts as row_log.now */
 };
 
 /* A zeroed log is valid and empty. */
@@ -51,7 +51,7 @@ struct row_log {
     struct row_segment *segments; /* segments[0] is not used */
     size_t segment_count, segment_capacity;
     uint32_t first, last;  /* the oldest and the newest segment; 0: none */
-    uint32_t free_segment; /* an unused element of `segments`, a list by `next`; 0: none */
+    uint32_t free_segment; /* head of the list of unused `segments`, linked by `next`; 0: none */
     size_t bytes;          /* memory in use */
     size_t row_count, row_bytes;
     uint64_t written; /* bytes of all rows that were ever added */
@@ -70,7 +70,7 @@ static inline struct row_segment *row_segment_of(const struct row_log *log, row_
 }
 
 /* Add a row, which is not in any tree. `offset` is the first changelog offset that it can get. Key
- * and value may point into the log. Returns ROW_NONE if the log has 32 GiB. */
+ * and value may point into the log. Returns ROW_NONE if the log is full (32 GiB). */
 row_ref row_log_add(
     struct row_log *log, const struct store_row *row, uint32_t number, int64_t offset);
 /* Undo the last addition. */
@@ -84,8 +84,8 @@ void row_log_free_segments(struct row_log *log);
 
 /* Return the row that follows in the log, removed or not; ROW_NONE at the end. */
 row_ref row_log_next(const struct row_log *log, row_ref ref);
-/* Return the first row, removed or not, of this segment or, if it has none, of the next ones. The
- * rows before row_segment.first are left out. */
+/* Return the first row at or after row_segment.first in this segment, or else in the following
+ * ones. The row may be a removed one. */
 row_ref row_log_first(const struct row_log *log, uint32_t segment);
 
 size_t row_size(const struct row *row);

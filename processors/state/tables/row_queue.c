@@ -10,8 +10,8 @@ enum {
     OUTDATED_MIN = 64,
     INDEX_BITS = 32,
     SAMPLES = 32,
-    SAMPLES_NEAR = 4, /* the heap gets about this many of SAMPLES items */
-    SHARE_MIN = 64,   /* and at least 1/64 of all */
+    SAMPLES_NEAR = 4, /* the heap gets about SAMPLES_NEAR / SAMPLES of the items */
+    SHARE_MIN = 64,   /* but at least 1/64 of them */
 };
 
 void row_queue_done(struct row_queue *queue)
@@ -35,14 +35,14 @@ static bool is_valid(const struct row_queue *queue, struct kv_handle row, int64_
     return queued->generation == row.generation && queued->at == at;
 }
 
-/* Return the record about the valid item of a row. */
+/* Return the entry of a row in queue->rows. */
 static struct queued_row *queued_row(struct row_queue *queue, struct kv_handle row)
 {
     mem_grow(queue->rows, &queue->row_capacity, (size_t)row.index + 1);
     while (queue->row_count <= row.index)
         queue->rows[queue->row_count++] = (struct queued_row){ ROW_QUEUE_NEVER, 0 };
     struct queued_row *queued = &queue->rows[row.index];
-    if (queued->generation != row.generation) { /* of a row that no longer exists */
+    if (queued->generation != row.generation) { /* left over from a deleted row */
         queue->valid -= queued->at != ROW_QUEUE_NEVER;
         *queued = (struct queued_row){ ROW_QUEUE_NEVER, row.generation };
     }
@@ -67,7 +67,7 @@ static int compare_times(const void *left, const void *right)
     return (a > b) - (a < b);
 }
 
-/* Return the time of the last one of the later items. */
+/* Return the greatest time in queue->later. */
 static int64_t latest(const struct row_queue *queue)
 {
     int64_t time = INT64_MIN;
@@ -91,8 +91,8 @@ static void move_near(struct row_queue *queue, int64_t until)
     queue->later_count = kept;
 }
 
-/* Fill the empty heap with the first ones of the later items. Samples show which time divides them.
- * If they mislead, the heap gets more, so that a pass over all items is worth its time. */
+/* Refill the empty heap with the earliest items of `later`. The cutoff time is estimated from
+ * samples, and raised if it yields too few items to justify a pass over all of them. */
 static void refill(struct row_queue *queue)
 {
     int64_t samples[SAMPLES];
@@ -106,8 +106,8 @@ static void refill(struct row_queue *queue)
 
 /* ---- items ----------------------------------------------------------------------------------- */
 
-/* Return whether an item is valid. If so, its row has none until the caller sets its time again.
- * This skips an equal item. */
+/* Return whether an item is valid. If so, mark its row as having none, so that a duplicate of the
+ * item is skipped. The caller sets the time again. */
 static bool take_valid(struct row_queue *queue, struct kv_handle row, int64_t at)
 {
     if (!is_valid(queue, row, at))

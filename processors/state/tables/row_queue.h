@@ -2,7 +2,7 @@
  * row_queue.h - a queue in which each row of a key-value table has at most one valid item.
  *
  * Only the items up to the time `near_until` are in a heap. All later ones are in an array without
- * an order. When the heap is empty, it gets a share of them. So most changes touch only a small
+ * an order. An empty heap is refilled with the earliest of them. So most changes touch only a small
  * heap, which stays in the cache.
  *
  * Rows may get earlier and later times, and changes may be undone. This leaves outdated items in
@@ -37,7 +37,7 @@ struct row_queue {
     int64_t near_until;
     struct later_item *later;
     size_t later_count, later_capacity;
-    struct queued_row *rows; /* by kv_handle.index */
+    struct queued_row *rows; /* indexed by kv_handle.index */
     size_t row_count, row_capacity;
     size_t valid; /* number of valid items */
 };
@@ -52,7 +52,7 @@ void row_queue_add(struct row_queue *queue, struct kv_handle row, int64_t at);
 const struct due_item *row_queue_first(struct row_queue *queue);
 /* Remove the item that row_queue_first returns. */
 void row_queue_drop(struct row_queue *queue);
-/* Add an entry to the undo log that calls row_queue_add. */
+/* Arrange for an undo to call row_queue_add with these arguments. */
 void row_queue_add_on_undo(
     struct row_queue *queue, struct kv_handle row, int64_t at, struct undo_log *undo_log);
 

@@ -3,7 +3,7 @@
 
 #include "protocol/base/check.h"
 
-/* The place of a row in the order of the tree. */
+/* The sort key of a row in the tree. */
 struct row_order {
     int64_t time;
     uint32_t number;
@@ -35,7 +35,7 @@ void row_tree_insert(const struct row_log *log, row_ref *root, row_ref ref)
     uint64_t own = *root ? priority(row) : 0;
     while (*root && priority(at = row_at(log, *root)) >= own)
         root = comes_before(at, order) ? &at->newer : &at->older;
-    /* The row takes this place. Divide the subtree that was here into its older and newer rows. */
+    /* The row becomes the root of this subtree. Split the subtree into older and newer rows. */
     row_ref rest = *root, *older = &row->older, *newer = &row->newer;
     *root = ref;
     while (rest) {

@@ -3,7 +3,7 @@
  *
  * Most keys have one or two rows, but a key can also have millions. So the rows form a treap: a
  * binary tree that is balanced by priorities. The priority of a row is a hash of its time and
- * number, so the same rows always have the same tree. A tree is known by its root.
+ * number, so the same rows always have the same tree. A tree is identified by its root.
  */
 #ifndef PROCESSORS_STATE_TABLES_ROW_TREE_H
 #define PROCESSORS_STATE_TABLES_ROW_TREE_H
@@ -15,7 +15,7 @@
 /* Insert a row. No row with the same time and number may be in the tree. */
 void row_tree_insert(const struct row_log *log, row_ref *root, row_ref ref);
 void row_tree_remove(const struct row_log *log, row_ref *root, row_ref ref);
-/* Put `row`, a copy of `old`, in the place of `old`. */
+/* Replace `old` by `row`, which is a copy of it. */
 void row_tree_replace(const struct row_log *log, row_ref *root, row_ref old, row_ref row);
 
 /* Return the row with this time and number, or ROW_NONE. */

@@ -43,7 +43,7 @@ static void undo_again(struct undo_entry *undo)
 
 static const struct undo_kind again_kind = { undo_again, NULL };
 
-/* Write a row again, and the later ones of its key if the last one is null: see timed_table_put. */
+/* Rewrite a row, and also its key's later rows if the last is null: see timed_table_put. */
 static void write_again(struct timed_table *table, row_ref ref, store_row_fn *each, void *context)
 {
     const struct row_log *log = &table->log;

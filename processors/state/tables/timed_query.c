@@ -1,13 +1,13 @@
 /*
  * timed_query.c - reads the rows of a timed table for a query (store_read.h).
  *
- * The order of the keys must not depend on the size of the hash table, because this can change
- * between two calls. So each key has a place: its hash with the bits in reverse order, and then
- * other bits that distinguish keys with equal hashes. The keys that belong to one slot of the hash
- * table are neighbours in this order, whatever its size.
+ * The order of the keys must not depend on the size of the hash table, which can change between two
+ * calls. So keys are ordered by a rank: the hash with its bits reversed, followed by other bits
+ * that distinguish keys with equal hashes. The keys that hash to one slot are adjacent in this
+ * order, whatever the size of the table.
  *
- * The cursor has the place of the next key. If values of this key were returned already, it also
- * has the time of the last one and 1 + its number.
+ * The cursor holds the rank of the next key. If some values of this key were already returned, it
+ * also holds the time of the last one and 1 + its number.
  */
 #include <xxhash.h>
 
@@ -31,7 +31,7 @@ static uint64_t place_of(struct bytes key)
     return (uint64_t)reverse_bits((uint32_t)hash) << HASH_BITS | hash >> HASH_BITS;
 }
 
-/* Find the key with the lowest place from the cursor on, among the keys that belong to one slot. */
+/* Find the key with the lowest rank >= `from` among those that hash to `slot`. */
 static row_ref find_in_slot(
     const struct timed_table *table, uint32_t slot, uint64_t from, uint64_t *ret_place)
 {

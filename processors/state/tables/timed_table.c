@@ -6,7 +6,7 @@
  * 24 bytes in the log, and a key 11 to 21 bytes in the hash table. The rows of the write batch are
  * the last ones of the log. Undoing an addition removes the last row.
  *
- * Rows come almost in the order of time, so all rows of a segment of the log are gone at nearly the
+ * Rows come almost in the order of time, so all rows of a segment of the log expire at nearly the
  * same time. Then `expire` looks at them and frees the segment. A segment can have a few rows with
  * later times. They don't delay the others for long: see check_time.
  */
@@ -206,7 +206,7 @@ struct bytes timed_table_get(
 
 /* ---- time to live ---------------------------------------------------------------------------- */
 
-/* Remove the rows of a key that are gone at `time`. */
+/* Remove the rows of a key that have expired at `time`. */
 static void expire_key(struct timed_table *table, struct bytes key, int64_t time)
 {
     struct row_log *log = &table->log;
@@ -225,8 +225,8 @@ static void expire_key(struct timed_table *table, struct bytes key, int64_t time
     }
 }
 
-/* Return when to look for rows that are gone in a segment: when all its rows are, but at the latest
- * an eighth of the time to live after most of them are. */
+/* Return when to check a segment for expired rows: when all its rows have expired, but at most an
+ * eighth of the time to live after most of them have. */
 static int64_t check_time(const struct timed_table *table, const struct row_segment *segment)
 {
     int64_t latest = segment->checked + table->ttl_ms + table->ttl_ms / 8;

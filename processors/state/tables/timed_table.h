@@ -9,7 +9,7 @@
  *
  * A changelog record has the key's bytes, the time (i64) and a number that makes the row unique
  * (u32) as its key. Its value is u8 1 and the value's bytes, or u8 0 for a null value. Integers are
- * big-endian. The home of a row (store.h) refers to the key of the row, not to that of the record.
+ * big-endian. HOME_ROW_KEY (store.h) means the row's key, without the time and the number.
  */
 #ifndef PROCESSORS_STATE_TABLES_TIMED_TABLE_H
 #define PROCESSORS_STATE_TABLES_TIMED_TABLE_H
@@ -35,9 +35,9 @@ struct timed_table {
     struct timed_slot *slots;
     size_t slot_count, key_count;
     uint64_t generation; /* incremented by every change, which ends all open scans */
-    int64_t next_check;  /* no value is gone before this time */
+    int64_t next_check;  /* no value expires before this time */
     row_ref dirty;       /* the first row of this write batch; ROW_NONE: there is none */
-    /* old rows that this write batch writes again, and the bytes saved for such rows */
+    /* old rows that this write batch rewrites, and the budget in bytes for rewriting */
     row_ref *again;
     size_t again_count, again_capacity, again_bytes;
     struct out record_key, record_value; /* memory for a changelog record */
@@ -52,11 +52,11 @@ struct timed_table *timed_table_create(int64_t ttl_ms, bool table, struct undo_l
 struct state_store *timed_table_store(struct timed_table *table);
 
 /* Add a value at row->time. Key and value may point into this table. Returns -EINVAL if the key is
- * null or too long, the value is too long, or the time is not valid; -ENOSPC if the table has 32
- * GiB. */
+ * null or too long, the value is too long, or the time is not valid; -ENOSPC if the table is full
+ * (32 GiB). */
 int timed_table_put(struct timed_table *table, const struct store_row *row) MUST_CHECK;
-/* Return the newest value of `key` whose time is not after `time` and that is not gone at `now`;
- * data is NULL if there is none. Valid until the table changes. */
+/* Return the newest value of `key` whose time is not after `time` and that has not expired at
+ * `now`; data is NULL if there is none. Valid until the table changes. */
 struct bytes timed_table_get(
     const struct timed_table *table, struct bytes key, int64_t time, int64_t now);
 
@@ -65,8 +65,8 @@ struct timed_scan {
     struct timed_table *table;
     uint64_t generation;
     int64_t time, now;     /* the upper bound of times, and the current time */
-    row_ref root, next;    /* of a scan of values: the rows of the key, and the next one */
-    struct tree_node *key; /* of a scan of keys: the next key */
+    row_ref root, next;    /* value scans: the root of the key's rows, and the next row */
+    struct tree_node *key; /* key scans: the next key */
     struct bytes end;      /* the keys end before this one; the caller owns the bytes */
 };
 /* Scan the values of one key whose time t is from <= t < to, oldest first, without null values. */

@@ -34,9 +34,9 @@ struct current_item {
 
 struct task_timers {
     struct kv_table rows;             /* must be the first member */
-    const struct store_ops *rows_ops; /* the operations of `rows` alone */
+    const struct store_ops *rows_ops; /* the operations of the plain kv_table */
     struct due_queue queues[TIMER_CLOCKS];
-    struct current_item *current; /* by kv_handle.index */
+    struct current_item *current; /* indexed by kv_handle.index */
     size_t current_count, current_capacity;
     struct out name; /* memory for the name of a timer */
 };
@@ -166,7 +166,7 @@ static bool first_timer(struct task_timers *timers, uint16_t clock, struct store
 
 /* ---- changes --------------------------------------------------------------------------------- */
 
-/* Called after the change of the row itself is undone. */
+/* Queue the timer again. Runs after the change of its row has been undone. */
 static void undo_change(struct undo_entry *undo)
 {
     struct task_timers *timers = undo->object;
@@ -272,7 +272,7 @@ static void ops_clear_changes(struct state_store *store)
     timers_of(store)->rows_ops->clear_changes(store);
 }
 
-/* Return whether a changelog record can be the one of a timer. */
+/* Return whether a changelog record is a valid timer. */
 static bool is_timer(const struct store_row *row)
 {
     if (!row->key.data || row->key.len < TIMER_NAME_HEAD || clock_of(row) >= TIMER_CLOCKS)

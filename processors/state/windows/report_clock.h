@@ -31,8 +31,8 @@ void report_clock_update(struct report_clock *clock, int64_t every_ms, int64_t h
 void report_clock_end_round(
     struct report_clock *clock, int64_t every_ms, int64_t watermark, struct undo_log *undo_log);
 
-/* Return whether a store must report its changes at this watermark, whatever its way to emit.
- * Updates the clock. `delay` is how long after its end a window closes. */
+/* Update the clock, and return whether the store must report its changes at this watermark, in any
+ * emit mode. `delay` is the time from the end of a window until it closes. */
 bool report_clock_is_due(
     struct report_clock *clock, const struct window_store *store, int64_t delay, int64_t watermark);
 /* Return the watermark at which the next round begins; INT64_MAX if there are no rounds. */

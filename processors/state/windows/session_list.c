@@ -65,9 +65,9 @@ static bool is_neighbour(
     return next && !has_same_limits(next, added);
 }
 
-/* Return whether a record or an old session joins a session. Old sessions of one key can be close
- * to each other and still apart, because one had ended for the partition of the other's records.
- * They stay apart. */
+/* Return whether a record or a migrated session joins a session. Two sessions of one old key can be
+ * within the gap and yet separate, because one had already ended for the partition of the other's
+ * records. They stay separate. */
 static bool joins(const struct window_store *store, const struct window_add *add,
     const struct window_session *session)
 {

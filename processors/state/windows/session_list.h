@@ -17,12 +17,12 @@
 enum session_state {
     SESSION_UNREPORTED, /* an open session, changed since its last early result, if there was one */
     SESSION_REPORTED,   /* an open session, the same as in its last early result */
-    SESSION_OUTDATED,   /* no open session: an early result whose session has changed since */
+    SESSION_OUTDATED,   /* not a session but an early result whose session has changed */
 };
 
 struct window_session {
     int64_t start, last; /* times of its first and its last record */
-    int64_t number;      /* in stores of numbers */
+    int64_t number;      /* the aggregate, unless the store has accumulators */
     uint32_t state;      /* SESSION_* */
     uint32_t acc_len;    /* length of the accumulator */
     uint8_t acc[];       /* padded with zeros to a multiple of 8 bytes */
@@ -55,7 +55,7 @@ static inline const struct window_session *session_next(
     return next < bytes_end(list) ? (const struct window_session *)next : NULL;
 }
 
-/* Return the watermark at which a session closes whose last record has this time. */
+/* Return the watermark at which a session closes, given the time of its last record. */
 static inline int64_t session_closes(const struct window_spec *spec, int64_t last)
 {
     return last + 1 + spec->size_ms + spec->grace_ms;
@@ -80,11 +80,11 @@ int session_list_add(const struct window_store *store, struct bytes list,
 
 /* Return whether some element is not SESSION_REPORTED. */
 bool session_list_has_changes(struct bytes list);
-/* Return an outdated result that is contained in the open session, but has other limits; or NULL.
- * (If it has the same limits, the next result of the session replaces it.) */
+/* Return an outdated result that lies within the open session but has other bounds, or NULL. (One
+ * with the same bounds is replaced by the session's next result.) */
 const struct window_session *session_find_gone(
     struct bytes list, const struct window_session *open);
-/* Return the element with the limits of `id`. */
+/* Return the element that has the start and end of `id`. */
 const struct window_session *session_find(struct bytes list, const struct window_id *id);
 /* Write the list to `ret` without the session or the outdated result `id`. If `keep` is set, the
  * session stays as SESSION_REPORTED. *ret is empty if no open session is left. */

@@ -8,7 +8,7 @@
  * Early results: the state of a session in the list says whether it has changed since its last
  * early result. The queue `unreported` has the rows with such sessions, ordered by the hash of the
  * key. If a session changes after an early result, the content of this result stays in the list. So
- * it can be reported as gone if the session gets other limits.
+ * it can be reported as gone if the session gets other bounds.
  */
 #include "processors/state/windows/sessions.h"
 
@@ -30,7 +30,7 @@ struct sessions {
     struct window_store base; /* must be the first member */
     struct kv_table rows;
     struct key_queue queue;
-    int64_t newest; /* the greatest time of an input partition, as far as `add` has seen */
+    int64_t newest; /* the greatest partition time that `add` has seen */
 
     struct row_queue unreported; /* the time of an item is a hash of the row's key */
     struct report_clock clock;
@@ -49,8 +49,8 @@ static int64_t closing_time(const struct sessions *sessions, const struct window
     return session_closes(&sessions->base.spec, session->last);
 }
 
-/* Update the numbers that the task reads in the store. An undo changes only those of `rows`, so
- * they are not exact until the next call. */
+/* Update the byte counts that the task reads from the store. An undo changes only those of `rows`,
+ * so they are inexact until the next call. */
 static void update_bytes(struct sessions *sessions)
 {
     sessions->base.store.dirty_bytes = sessions->rows.store.dirty_bytes;
@@ -76,7 +76,7 @@ static void prefetch_window(const struct state_store *store, struct kv_handle ha
     kv_table_prefetch_handle(&sessions->rows, handle, soon);
 }
 
-/* Return the value that a row gets next; null if it has no open sessions. */
+/* Return the new value of a row; null if it has no open sessions. */
 static struct bytes next_value(const struct sessions *sessions)
 {
     return bytes_of(sessions->list.len ? sessions->list.data : NULL, sessions->list.len);
@@ -108,7 +108,7 @@ static bool only_grows(
            session_joins(&sessions->base.spec, add, session);
 }
 
-/* Add such a record. Most calls of `add` end here, so this is the short way. */
+/* Add a record for which only_grows is true. This is the fast path of `add`. */
 static int grow(struct sessions *sessions, struct kv_slot *slot, struct bytes list,
     const struct window_add *add)
 {
@@ -224,8 +224,8 @@ static void ops_advance(struct window_store *store, int64_t watermark)
 static int64_t ops_boundary(struct window_store *store)
 {
     struct sessions *sessions = sessions_of(store);
-    /* Called after each record. So do not move items whose time is still far away: until then,
-     * their sessions may grow again. */
+    /* This runs after each record, so leave queue items alone whose time is still far away: their
+     * sessions may grow again before then. */
     int64_t near = (store->spec.size_ms + store->spec.grace_ms) / NEAR_SHARE;
     int64_t closing = key_queue_next(&sessions->queue, sessions->newest + near);
     int64_t report = report_clock_next(&sessions->clock, store);
@@ -397,7 +397,7 @@ static int64_t ops_changelog_start(const struct state_store *store)
     return rows->ops->changelog_start(rows);
 }
 
-/* Return the open sessions of a key. */
+/* Pass the open sessions of a key to read->each. */
 static void read_row(struct store_read *read, const struct store_row *row, void *context)
 {
     const struct sessions *sessions = context;

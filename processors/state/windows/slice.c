@@ -153,7 +153,7 @@ void slice_set_acc(struct slice *slice, struct slice_entry *entry, struct bytes 
         memcpy(entry->acc->data, acc.data, len);
 }
 
-/* ---- homes ----------------------------------------------------------------------------------- */
+/* ---- record key hashes ----------------------------------------------------------------------- */
 
 void slice_set_home(struct slice *slice, uint32_t slot, uint64_t home)
 {

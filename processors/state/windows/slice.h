@@ -28,8 +28,8 @@ struct slice_entry {
     };
     uint64_t key_at;
     uint32_t key_len;
-    /* Number of the first window in which the value counts: see the changelog in windows.h. Not 0:
-     * this is a partial value. */
+    /* Number of the first window in which the value counts: see windows.h. If it is not 0, this is
+     * a partial value. */
     uint16_t from;
     bool dirty; /* in the `dirty` list of this write batch */
 };
@@ -57,7 +57,7 @@ struct slice {
     size_t index_size;
     size_t acc_bytes;     /* memory of the accumulators */
     size_t counted_bytes; /* the part of the store's `bytes` that belongs to this slice */
-    /* For each entry its home (see store.h). NULL: all are HOME_ROW_KEY. */
+    /* The record key hashes of each entry (see store.h). NULL: all are HOME_ROW_KEY. */
     uint64_t *homes;
 
     /* Early results, used by window_report.c. */
@@ -110,7 +110,7 @@ static inline uint64_t slice_home(const struct slice *slice, uint32_t slot)
 }
 void slice_set_home(struct slice *slice, uint32_t slot, uint64_t home);
 
-/* Note a change of an entry in this epoch, which is not lower than that of any other change. */
+/* Record that an entry changed in `epoch`. Epochs must not decrease from call to call. */
 void slice_note_change(struct slice *slice, uint32_t slot, uint64_t epoch);
 /* Return the epoch of the last change in the slice; 0: none. */
 static inline uint64_t slice_newest_epoch(const struct slice *slice)

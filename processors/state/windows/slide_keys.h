@@ -19,7 +19,7 @@ struct slide_key {
     struct slide_key *chain; /* the next key of the hash bucket */
     uint64_t hash, home;
     struct kv_handle handle;
-    size_t bytes;        /* its part of store.bytes */
+    size_t bytes;        /* its share of store.bytes */
     uint32_t batch;      /* the last write batch that has changed it */
     bool changed;        /* in slides.changed */
     bool closing;        /* this write batch has closed a result */
@@ -33,7 +33,7 @@ struct slide_key {
 struct slide_place {
     struct slide_key *key; /* NULL: unused */
     uint32_t generation;   /* raised when the key is removed */
-    uint32_t next_free;    /* of an unused place: 1 + index of the next one, or 0 */
+    uint32_t next_free;    /* if unused: 1 + index of the next unused entry, or 0 */
 };
 
 /* A zeroed struct is valid and empty. */
@@ -42,7 +42,7 @@ struct slide_keys {
     size_t slot_count, count;
     struct slide_place *places; /* kv_handle.index is an index in this array */
     size_t place_count, place_capacity;
-    uint32_t free_place; /* 1 + index of the first unused place, or 0 */
+    uint32_t free_place; /* 1 + index of the first unused entry of `places`, or 0 */
 };
 
 void slide_keys_done(struct slide_keys *keys);

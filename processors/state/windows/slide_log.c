@@ -1,7 +1,7 @@
 /*
  * The changelog of the store for sliding windows. See slides.h.
  *
- * The key of a record has the key's bytes, then one of these endings:
+ * The key of a record has the key's bytes, then one of these suffixes:
  *     i64 time | u8 POINT                    a point with a result; the value is its value
  *     i64 time | i64 from | u8 LATE_POINT    another point; the value is its value
  *     i64 time | u8 CLOSED                   the results up to this time are closed; no value
@@ -24,9 +24,9 @@
 enum { POINT = 0, LATE_POINT = 1, CLOSED = 2 };
 
 enum {
-    RECORD_OVERHEAD = 33, /* of a changelog record, with the ending of its key */
-    LOG_MIN = 100000,     /* records that the changelog may have at least */
-    LOG_FACTOR = 4,       /* how many records it may have for each point */
+    RECORD_OVERHEAD = 33, /* bytes per changelog record, including the key's suffix */
+    LOG_MIN = 100000,     /* the changelog may always have this many records */
+    LOG_FACTOR = 4,       /* further records that it may have per point */
     REWRITE_BYTES_MIN = 4096,
     REWRITE_KEYS_MIN = 64,
     REWRITE_KEYS_FACTOR = 16, /* keys to visit for each changed key */
@@ -71,7 +71,7 @@ void slides_unlog_point(struct slides *slides, int64_t time)
     slides->parts[find_part(slides, time) - 1].points--;
 }
 
-/* Return whether all points of a key were visited since the search for old ones began. */
+/* Return whether the search for old points has visited all keys. */
 static bool rewrite_is_complete(const struct slides *slides)
 {
     return slides->rewrite.active && slides->rewrite.place >= slides->keys.place_count;
@@ -140,7 +140,7 @@ struct writer {
     struct out key, value;
 };
 
-/* Write a record of a key with the given ending. */
+/* Write a changelog record for a key, with the given suffix. */
 static void write_record(struct writer *writer, const struct slide_key *key, int64_t time,
     int64_t from, uint8_t kind, struct bytes value)
 {
@@ -297,7 +297,7 @@ static void ops_clear_changes(struct state_store *store)
     store->dirty_bytes = 0;
 }
 
-/* Read the ending of a record's key, and remove it from *key. Returns its kind, or -EBADMSG. */
+/* Parse the suffix of a record's key, and remove it from *key. Returns its kind, or -EBADMSG. */
 static int read_ending(struct bytes *key, int64_t *time, int64_t *from)
 {
     size_t len = 1 + sizeof(*time);

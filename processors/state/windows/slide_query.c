@@ -1,7 +1,7 @@
 /*
  * slide_query.c - reads the open results of sliding windows for a query (store_read.h).
  *
- * The cursor has the place of a key (slide_keys.h) and the time from which its results are missing.
+ * The cursor holds the index of a key (slide_keys.h) and the time of its first unread result.
  */
 #include <xxhash.h>
 
@@ -27,7 +27,7 @@ static void return_result(
     read->each(read, &row);
 }
 
-/* Return the results of a key from the cursor on. Returns false if the effort is used up. */
+/* Read the results of a key from the cursor on. Returns false if read->effort is used up. */
 static bool read_results(struct slides *slides, struct slide_key *key, struct store_read *read)
 {
     int64_t from = slides_open_from(slides, key), to = INT64_MAX;

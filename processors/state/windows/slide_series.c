@@ -3,7 +3,7 @@
  *
  * The tree has no pointers. Its nodes are ranges of the array of points: a range is divided at the
  * highest bit in which its times differ. The value of a node is cached at the index where its right
- * half begins, together with the sizes of both halves, which tell different ranges apart.
+ * half begins, together with the sizes of both halves, which distinguish different ranges.
  */
 #include "processors/state/windows/slide_series.h"
 
@@ -101,7 +101,7 @@ static void forget_node(struct slide_series *series, size_t index)
     node->left = 0;
 }
 
-/* Forget everything that was computed with the point at `index`. */
+/* Invalidate the cached values that depend on the point at `index`. */
 static void forget(struct slide_series *series, size_t index)
 {
     if (index >= series->cached)
@@ -145,7 +145,7 @@ static bool is_before(const struct slide_series *series, size_t index, int64_t t
     return point->time < time || (point->time == time && point->from < from);
 }
 
-/* Like slide_find. The number of steps depends on the distance from the index `near`. */
+/* Search like slide_find, but outwards from the index `near`: close points are found faster. */
 static size_t search(const struct slide_series *series, size_t near, int64_t time, int64_t from)
 {
     size_t low = 0, high = series->count, step = 1;
@@ -246,7 +246,7 @@ static void remove_first(struct slide_series *series, size_t removed)
 void slide_trim(struct slide_series *series, int64_t size_ms, int64_t time)
 {
     size_t removed = search(series, 0, time - size_ms + 1, 0), kept = 0;
-    if (removed > series->count / 4) /* so that the others move seldom */
+    if (removed > series->count / 4) /* so that the remaining points are rarely moved */
         remove_first(series, removed);
     for (size_t i = 0; i < series->delay_count; i++) {
         if (series->delays[i].from > time)
@@ -293,7 +293,7 @@ static int read_sum(
     return 0;
 }
 
-/* Free the accumulator that the series owns as its last result. */
+/* Replace series->result, and free the previous accumulator. */
 static void set_result(struct slide_series *series, struct slide_acc *acc)
 {
     if (series->result)
@@ -301,7 +301,7 @@ static void set_result(struct slide_series *series, struct slide_acc *acc)
     series->result = acc;
 }
 
-/* Combine the nodes between the points that do not count. */
+/* Combine the nodes of a range, skipping the points that do not count at `time`. */
 static int read_tree(
     struct slide_series *series, size_t begin, size_t end, int64_t time, union slide_value *ret)
 {

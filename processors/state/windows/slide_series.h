@@ -36,8 +36,8 @@ __extension__ typedef __int128 slide_total;
 
 /* Values that are computed from the points when they are needed. */
 union slide_cache {
-    slide_total total; /* of counts: the sum of all points up to this one */
-    /* Otherwise: a node of the tree. Its right half begins with this point. */
+    slide_total total; /* for counts: the sum of all points up to this one */
+    /* For other kinds: the node of the tree whose right half begins with this point. */
     struct slide_node {
         uint32_t left, right; /* number of points in its halves; 0: the value is not known */
         union slide_value value;
@@ -61,7 +61,7 @@ static inline bool slide_has_result(const struct slide_point *point)
     return point->from == point->time;
 }
 
-/* Says that a point counts only from a given time on. */
+/* A point that counts only in results from the time `from` on. */
 struct slide_delay {
     int64_t time, from;
 };
@@ -104,9 +104,9 @@ void slide_value_free(struct slide_series *series, union slide_value value);
 void slide_insert(struct slide_series *series, size_t index, const struct slide_point *point);
 /* Remove a point and free its value. */
 void slide_remove(struct slide_series *series, size_t index);
-/* Replace the value of a point. The caller gets the old value. */
+/* Replace the value of a point. Returns the old value, which the caller then owns. */
 union slide_value slide_replace(struct slide_series *series, size_t index, union slide_value value);
-/* Remove the points that no result needs, if all results before `time` are closed. */
+/* Remove the points that are no longer needed, given that all results before `time` are closed. */
 void slide_trim(struct slide_series *series, int64_t size_ms, int64_t time);
 
 /* Combine the points that count in the result at `time`. There must be at least one. The result is

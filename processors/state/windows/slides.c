@@ -1,8 +1,8 @@
 /*
  * The store for sliding windows. See slides.h.
  *
- * The undo log has an entry for each new or changed point, and for each closed result. What is only
- * a hint or a superset is not undone: the queues, slide_key.unreported, and which points are dirty.
+ * The undo log has an entry for each new or changed point, and for each closed result. Hints and
+ * supersets are not undone: the queues, slide_key.unreported, and which points are dirty.
  */
 #include "processors/state/windows/slides.h"
 
@@ -95,7 +95,6 @@ static void begin_change(const struct slides *slides, struct slide_key *key)
 
 /* ---- results of a key ------------------------------------------------------------------------ */
 
-/* Return the time of the first result that can be open. */
 int64_t slides_open_from(const struct slides *slides, const struct slide_key *key)
 {
     return key->closed >= slides->base.closed_end ? key->closed + 1 : slides->base.closed_end;
@@ -135,7 +134,7 @@ void slides_queue_point(struct slides *slides, struct slide_key *key, size_t ind
 
 /* ---- adding ---------------------------------------------------------------------------------- */
 
-/* Return the time from which on a record counts in results. */
+/* Return the time of the first result in which a record counts. */
 static int64_t counts_from(const struct slides *slides, const struct window_add *add)
 {
     int64_t from = add->time;

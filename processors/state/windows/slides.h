@@ -40,11 +40,11 @@ struct slides {
     struct slide_keys keys;
     struct key_queue queue;      /* the results that close next */
     struct row_queue unreported; /* keys with unreported results; the time is a hash of the key */
-    struct row_queue expiring;   /* when the last point of a key is no longer needed, or earlier */
+    struct row_queue expiring; /* keys by the time at which their last point expires, or earlier */
     struct report_clock clock;
 
-    /* The write batch. Points that were not needed when it began can be removed, because an undo
-     * can't restore an earlier state. */
+    /* State of the current write batch. Points that were already obsolete when it began can be
+     * removed, because an undo goes back no further. */
     bool begun;
     uint32_t batch;      /* number of the write batch */
     int64_t needed_from; /* all results before this time were closed when the write batch began */
@@ -68,14 +68,14 @@ struct window_store *slides_create(
 
 /* ---- for the files of this store: slides.c --------------------------------------------------- */
 
-/* Return a key. Creates it if needed. */
+/* Find or create a key. */
 struct slide_key *slides_get_key(struct slides *slides, struct bytes key);
 /* Update store.bytes after a key has changed. */
 void slides_count_bytes(struct slides *slides, struct slide_key *key);
 /* Update the queues after a point was inserted. */
 void slides_queue_point(struct slides *slides, struct slide_key *key, size_t index);
 
-/* Return the time of the first result of a key that can be open. */
+/* Return the earliest time at which a key can have an open result. */
 int64_t slides_open_from(const struct slides *slides, const struct slide_key *key);
 /* Return the id of the result at `time`. */
 struct window_id slides_window_id(

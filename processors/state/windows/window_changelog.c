@@ -15,12 +15,12 @@
 enum {
     ROW_OVERHEAD = 32,       /* bytes of a changelog record besides its key and accumulator */
     OLD_ACCS_KEPT = 1 << 20, /* memory for old accumulators that stays allocated */
-    KEY_SIZE = 8,            /* what follows the key's bytes in the key of a record */
+    KEY_SIZE = 8,            /* the suffix of a record's key: the slice's start */
     FROM_SIZE = 2,           /* the number of the first window */
     NUMBER_SIZE = 8,
     LENGTH_SIZE = 4,
-    /* A slice is written again when the changelog has got this many records since the oldest one of
-     * the slice, and this many times the number of rows that the store has. */
+    /* A slice is rewritten once the changelog since its oldest record exceeds REWRITE_AFTER records
+     * and REWRITE_AFTER_ROWS times the number of rows in the store. */
     REWRITE_AFTER = 100000,
     REWRITE_AFTER_ROWS = 4,
 };
@@ -67,7 +67,7 @@ struct row_writer {
     struct out value;
 };
 
-/* Append the value of an entry. `bare`: it is the whole count, which has no window number. */
+/* Append the value of an entry. `bare`: omit the window number, as for a non-partial count. */
 static void put_value(const struct slice *slice, uint32_t slot, bool bare, struct out *to)
 {
     const struct slice_entry *entry = &slice->entries[slot];
@@ -247,7 +247,7 @@ static bool restore_values(
         struct value value;
         if (!take_value(&left, bare, slice->accs, &value) || value.from > windows_max)
             return false;
-        /* A count of 0 before other values does not say that there is one. */
+        /* A leading count of 0 before other values may be only a placeholder. */
         bool unsure = bare && value.number == 0 && left.len;
         if (!unsure || slice_find(slice, key, XXH3_64bits(key.data, key.len), 0) >= 0)
             restore_value(slice, key, &value, row->home);

@@ -21,7 +21,7 @@ struct open_window {
     size_t first, after; /* its slices: indexes in windows.live */
 };
 
-/* Return the number of the window among those that contain the slice. */
+/* Return the index of the window among the windows that contain the slice. */
 static uint16_t number_of(
     const struct windows *windows, const struct open_window *window, const struct slice *slice)
 {

@@ -35,9 +35,9 @@ struct reading {
     struct window_rows *rows;
     int64_t end;
     size_t slice, slice_end; /* indexes in `live` of the first slice and of the end */
-    int64_t no_number;       /* combined with a number, it gives this number */
+    int64_t no_number;       /* identity element for combining numbers */
     bool unique;             /* each key comes only once */
-    bool only_found;         /* leave out the keys that have no row yet */
+    bool only_found;         /* skip keys that have no row yet */
     struct part *parts;
     size_t part_count, part_capacity;
     struct part_list *lists; /* one for each row */
@@ -152,7 +152,7 @@ static void add_values_of_key(
     }
 }
 
-/* Return whether the row of accumulators has the values of this slice already. */
+/* Return whether the accumulators of a row already include those of this slice. */
 static bool has_slice(
     const struct reading *reading, const struct window_row *row, const struct slice *slice)
 {
@@ -160,7 +160,7 @@ static bool has_slice(
     return last && reading->parts[last - 1].slice == slice;
 }
 
-/* Return the number of the window that is read, among the windows that contain the slice. */
+/* Return the index of the window being read among the windows that contain the slice. */
 static uint16_t window_number(const struct reading *reading, const struct slice *slice)
 {
     int64_t first = windows_first_end(reading->windows, slice->start);
@@ -188,8 +188,8 @@ static void add_slice(struct reading *reading, const struct slice *slice)
     }
 }
 
-/* Create a row for each key that has changed in the slice after the given epoch. Its values follow,
- * unless each key comes only once. */
+/* Create a row for each key that has changed in the slice after `epoch`. The values are added
+ * later, or at once if reading->unique is set. */
 static void add_changed_keys(struct reading *reading, const struct slice *slice, uint64_t epoch)
 {
     uint16_t number = window_number(reading, slice);

@@ -84,7 +84,7 @@ static void insert_pending(struct windows *windows, struct slice *slice)
     slice->pending = true;
 }
 
-/* Compute `pending` if an undone write batch has made it wrong. */
+/* Recompute `pending` if an undone write batch has invalidated it. */
 static void repair_pending(struct windows *windows)
 {
     if (!windows->pending_outdated && windows->pending_closed_end == windows->base.closed_end)
@@ -169,7 +169,7 @@ int64_t windows_next_report(const struct windows *windows)
 {
     if (windows->base.spec.emit != MR_EMIT_EVERY)
         return INT64_MAX;
-    /* The first watermark shows when the next report is due. */
+    /* The time of the next report is not known before the first watermark. */
     return windows->clock.at == TASK_NO_TIME ? 0 : windows->clock.at;
 }
 

@@ -30,26 +30,26 @@ struct window_store {
     struct state_store store; /* must be the first member */
     const struct window_ops *ops;
     struct window_spec spec;
-    const mr_store_decl *decl; /* its kind says how numbers are combined; `merge`, `data` */
+    const mr_store_decl *decl; /* says how values are combined: kind, `merge`, `data` */
     /* Windows that end here or earlier are closed; or WINDOWS_NONE_CLOSED. The checkpoint keeps it.
      */
     int64_t closed_end;
 };
 
-/* An old session, the old records of a sliding window with one key and time, or an old value of a
- * slice. `migrate` adds it to a store that has the same kind of windows as the old one. */
+/* State of a previous version of the store that `migrate` adds to a store with the same kind of
+ * windows: a session, a point of a sliding window, or a value of a slice. */
 struct window_old {
-    /* Of a session: see session_list.h. Its first record has the time of struct window_add. */
+    /* For a session: see session_list.h. Its start is window_add.time. */
     int64_t last;
     uint32_t state;
     struct bytes list; /* the sessions of its old key */
     int64_t gap;       /* size_ms of the old store */
-    /* Of a sliding window: see slide_series.h and slide_keys.h. */
+    /* For a sliding window: see slide_series.h and slide_keys.h. */
     int64_t from, closed;
-    uint16_t first_window; /* of a slice: see windows.h */
+    uint16_t first_window; /* for a slice: see windows.h */
 };
 
-/* A record, as a window store gets it. */
+/* A record to add to a window store. */
 struct window_add {
     struct bytes key;
     int64_t time;           /* event time of the record */
@@ -57,7 +57,7 @@ struct window_add {
     int64_t number;         /* for stores of numbers */
     struct bytes acc;       /* for MR_STORE_WINDOW */
     uint64_t home;
-    const struct window_old *old; /* in `migrate`; or NULL */
+    const struct window_old *old; /* set by `migrate`, otherwise NULL */
 };
 
 /* A window that is reported. The key is null unless the window belongs to one key. It is valid
@@ -66,7 +66,7 @@ struct window_id {
     int64_t start, end;
     int64_t closes; /* its closing time */
     struct bytes key;
-    struct kv_handle row; /* in the store, if there is a key */
+    struct kv_handle row; /* the key's row, if the window has a key */
     bool gone;            /* MR_WIN_GONE */
 };
 
@@ -108,7 +108,8 @@ struct window_ops {
     bool (*due)(struct window_store *store, int64_t watermark, struct window_id *ret);
     /* Read the rows of a window that `due` or `changed` has returned. For `changed`, these are the
      * keys with unreported changes; if spec.top is set, the whole list. Rows are ordered by key;
-     * with spec.top, only the greatest numbers come, the greatest first, equal ones by key. */
+     * with spec.top, only those with the greatest numbers are read, in descending order, ties by
+     * key. */
     void (*read)(struct window_store *store, const struct window_id *id, bool early,
         struct window_rows *ret);
     /* Close the window that `due` has returned. */
@@ -123,7 +124,7 @@ struct window_ops {
      * reported. */
     bool (*changed)(struct window_store *store, int64_t watermark, struct window_id *ret);
     void (*reported)(struct window_store *store, const struct window_id *id);
-    /* Return whether there are unreported changes. The checkpoint keeps the answer: if it is true,
+    /* Return whether there are unreported changes. The checkpoint stores the result: if it is true,
      * a restored store reports all its keys. */
     bool (*has_unreported)(const struct window_store *store);
     /* Mark all keys as changed. Called after the store was restored. */

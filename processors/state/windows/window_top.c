@@ -26,7 +26,7 @@ void windows_drop_top(struct windows *windows, struct window_report *report)
     report->top = NULL;
 }
 
-/* The list can depend on changes that are undone, too. */
+/* Drop the list, because it may depend on changes that are being undone. */
 static void undo_keep(struct undo_entry *undo)
 {
     struct window_report *report = windows_find_report(undo->object, undo->a.number);

@@ -102,11 +102,11 @@ struct slice *windows_get_slice(struct windows *windows, int64_t time_ms, int64_
 /* The effects of a change. In the undo log these bits follow the index of the entry. */
 enum { CHANGE_FIRST = 1, CHANGE_CREATED = 2, CHANGE_BITS = 2 };
 
-/* One of this many bytes that the undo log needs counts for the size of the write batch, so that
- * the write batch ends before these bytes take much memory. */
+/* 1/16 of the bytes kept for undo count towards the size of the write batch, so that the write
+ * batch ends before they take much memory. */
 enum { UNDO_BYTES_SHARE = 16 };
 
-/* Undo the effects of a change besides the value. Later changes are undone already. */
+/* Undo the bookkeeping of a change, but not the value. Later changes are already undone. */
 static void undo_change(struct slice *slice, int64_t change)
 {
     struct windows *windows = slice->owner;
@@ -392,7 +392,7 @@ static void destroy(struct state_store *store)
 
 static struct bytes ops_own_key(struct bytes changelog_key)
 {
-    size_t start = sizeof(int64_t); /* of the slice */
+    size_t start = sizeof(int64_t); /* the suffix of the key: the slice's start */
     return bytes_of(changelog_key.data, changelog_key.len < start ? 0 : changelog_key.len - start);
 }
 

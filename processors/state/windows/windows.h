@@ -40,13 +40,13 @@ struct slice_place {
 /* The rows of the last early result of a window with `top`. See window_top.c. */
 struct window_top {
     uint64_t epoch;      /* the list includes all changes up to this epoch */
-    int64_t last_number; /* of the last row */
+    int64_t last_number; /* the number in the last row */
     bool complete;       /* the window had no other rows */
     uint32_t count;
-    struct slice_place rows[]; /* for each row an entry that has its key */
+    struct slice_place rows[]; /* for each row, a slice entry with its key */
 };
 
-/* An open window that was read early. */
+/* An open window for which an early result was read. */
 struct window_report {
     int64_t end;
     uint64_t epoch;         /* all changes up to this epoch were reported */
@@ -60,10 +60,9 @@ struct windows {
     struct slice **live;      /* slices of open windows, ordered by start, without duplicates */
     size_t count, capacity;
     struct slice *recent; /* the slice that was used last, or NULL */
-    size_t usual_rows;    /* how many keys the last window had that was read completely */
+    size_t usual_rows;    /* number of keys in the last window that was read completely */
     struct out merged;    /* memory for merging two accumulators */
-    struct out
-        old_accs; /* the accumulators to which the undo log returns, the last one at the end */
+    struct out old_accs;  /* previous accumulators for the undo log, as a stack */
 
     /* Changelog. */
     struct slice_place *dirty; /* in the order of first change */
@@ -101,7 +100,7 @@ size_t windows_find_slice(const struct windows *windows, int64_t start);
 /* Return the slice that contains the time. If it does not exist, create it; `log_offset` is then
  * the first changelog offset that can have its records. */
 struct slice *windows_get_slice(struct windows *windows, int64_t time_ms, int64_t log_offset);
-/* Count the memory of a slice that has changed its size. */
+/* Update the memory accounting after a slice has changed its size. */
 void windows_count_bytes(struct windows *windows, struct slice *slice);
 
 /* ---- window_read.c --------------------------------------------------------------------------- */
@@ -117,8 +116,8 @@ void windows_note_change(struct windows *windows, struct slice *slice, uint32_t 
 /* Forget the reports of closed windows. Called after closed_end has changed, and before slices are
  * dropped. `before` is the previous closed_end. */
 void windows_close_reports(struct windows *windows, int64_t before);
-/* Return what is known about the early results of an open window. If nothing is, return NULL, or
- * create it. The result is valid until the next one is created. */
+/* Return the report state of an open window. If there is none, `find` returns NULL and `get`
+ * creates it. The result is valid until the next one is created. */
 struct window_report *windows_find_report(const struct windows *windows, int64_t end);
 struct window_report *windows_get_report(struct windows *windows, int64_t end);
 /* Return the watermark at which early results are due (MR_EMIT_EVERY); INT64_MAX: never. */
