@@ -127,7 +127,7 @@ static uint64_t find_writers(const mr_module *module, const mr_processor *proces
 /* Return a processor that gets records which depend on its own output, or NULL. */
 static const mr_processor *find_circle(const mr_module *module, size_t count)
 {
-    uint64_t sources[MODULE_PROCESSORS_MAX]; /* from which processors the records of each come */
+    uint64_t sources[MODULE_PROCESSORS_MAX]; /* bit mask of the upstream processors of each one */
     for (size_t i = 0; i < count; i++)
         sources[i] = find_writers(module, module->processors[i]);
     for (size_t through = 0; through < count; through++) {

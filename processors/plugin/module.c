@@ -131,7 +131,7 @@ static int module_check_output(struct check_context *check, const mr_out_decl *o
     return 0;
 }
 
-/* Check the size and the step of a window, which have another meaning for each kind. */
+/* Check the size and the step of a window. Their meaning depends on its kind. */
 static int module_check_window_size(struct check_context *check, const mr_win_decl *window)
 {
     bool hop = window->kind == MR_WIN_HOP, all = window->kind == MR_WIN_ALL;

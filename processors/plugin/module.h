@@ -18,7 +18,7 @@
 
 enum {
     MODULE_PROCESSORS_MAX = 64,
-    MODULE_TOPICS_MAX = 64, /* most inputs of one processor; its outputs have the same limit */
+    MODULE_TOPICS_MAX = 64, /* inputs per processor, and likewise outputs */
     MODULE_STORES_MAX = 16,
     MODULE_WINDOWS_MAX = 16,
     MODULE_CONF_MAX = 64,
@@ -26,9 +26,8 @@ enum {
     MODULE_TOPIC_NAME_MAX = 249,
 };
 
-/* A flag in mr_processor.flags that module_copy sets, not the plugin: windows and timers come
- * before the record that makes them due, because the module needs a host of version 0.2 or newer.
- */
+/* A flag in mr_processor.flags, set by module_copy for modules that need a host of version 0.2 or
+ * newer: windows and timers fire before the record that makes them due. */
 #define MODULE_DUE_FIRST (1u << 31)
 
 /* Copy the declarations of a plugin into the arena, and check the copy. Returns 0, or -errno with a

@@ -219,7 +219,7 @@ static const char *output_name(const mr_processor *processor, size_t i)
     return processor->outputs[i]->topic;
 }
 
-/* Return the part of a key after "<name>.", or NULL if the key does not begin so. */
+/* Return the part of a key after "<name>.", or NULL if the key lacks this prefix. */
 static const char *field_of(const char *key, const char *name)
 {
     size_t len = strlen(name);

@@ -67,10 +67,10 @@ enum { STORE_TIMERS = 100 };
  * the store of its timers as the last one. */
 struct store_spec {
     const mr_store_decl *decl;
-    const struct window_spec *window; /* of a window store; otherwise NULL */
+    const struct window_spec *window; /* NULL unless this is a window store */
     int64_t ttl_ms;                   /* 0: rows live for ever */
     bool table;                       /* an input fills the store */
-    bool global; /* the task TASK_GLOBAL has the rows, for all tasks; there is no changelog */
+    bool global; /* shared by all tasks and held by TASK_GLOBAL; has no changelog */
 };
 
 struct setting {
@@ -117,15 +117,15 @@ struct task_settings {
 int settings_init(struct task_settings *settings, const mr_processor *processor,
     const struct setting *given, size_t given_count, char *error, size_t error_size) MUST_CHECK;
 void settings_done(struct task_settings *settings);
-/* Return the value of memory.max, which is needed before the declaration is known; 0 if it is
+/* Return memory.max, which is needed before the plugin's declarations can be read; 0 if it is
  * missing or invalid. */
 int64_t settings_memory_max(const struct setting *given, size_t given_count);
 /* Return the value of a key that the processor declares, or NULL if it declares no such key. */
 const struct setting_value *settings_value(const struct task_settings *settings, const char *key);
 
-/* Return whether every processor has the key. */
+/* Return whether the key is one of the settings that all processors have. */
 bool settings_is_common_key(const char *key);
-/* Return whether the processor has the key. If not, settings_init refuses it. */
+/* Return whether the processor accepts the key. If not, settings_init refuses it. */
 bool settings_has_key(const mr_processor *processor, const char *key);
 
 static inline bool settings_output_is_internal(const struct task_settings *settings, size_t output)

@@ -3,7 +3,7 @@
 
 #include "processors/plugin/settings.h"
 
-/* Return the part of a key after `prefix`, or NULL if the key does not begin so. */
+/* Return the part of a key after `prefix`, or NULL if the key lacks this prefix. */
 static const char *after_prefix(const char *key, const char *prefix)
 {
     size_t len = strlen(prefix);

@@ -4,8 +4,8 @@
 
 #include "processors/plugin/settings.h"
 
-/* The size of the segments of an internal topic: processed records leave the disk with their
- * segment. Kafka Streams uses the same size for its repartition topics. */
+/* segment.bytes of internal topics. Processed records are deleted only with their whole segment.
+ * Kafka Streams uses the same size for its repartition topics. */
 #define TARGETS_INTERNAL_SEGMENT_BYTES "52428800"
 
 /* Return the names in the order of task.targets: outputs, changelogs, dead letters. The caller

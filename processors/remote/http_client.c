@@ -73,7 +73,7 @@ int http_client_load(struct http_client *client, char *error, size_t error_size)
     return 0;
 }
 
-/* Append a part of the body. Called by libcurl, which fails if the result is not the size. */
+/* Append a part of the body. Called by libcurl, which aborts unless this returns the full size. */
 static size_t take_body(const char *data, size_t size, size_t count, void *context)
 {
     const struct http_request *request = context;
@@ -91,7 +91,7 @@ static int is_cancelled(void *context, int64_t a, int64_t b, int64_t c, int64_t 
     return request->cancel && atomic_load_explicit(request->cancel, memory_order_relaxed);
 }
 
-/* Let a request send request->sent. `headers` must be valid until the request ends. */
+/* Set up a POST of request->sent. `headers` must be valid until the request ends. */
 static void set_sent(const struct http_client *client, void *handle,
     const struct http_request *request, struct headers *headers)
 {

@@ -27,10 +27,10 @@ struct http_client {
 struct http_request {
     const char *url;
     int64_t timeout_ms;
-    size_t size_max;           /* of the body */
-    const atomic_bool *cancel; /* ends the transfer within a second when it becomes true, or NULL */
-    struct out *body;          /* the body is appended to it */
-    struct bytes sent;         /* sent with POST; null: use GET */
+    size_t size_max;           /* limit for the response body */
+    const atomic_bool *cancel; /* set it to abort the transfer within a second; may be NULL */
+    struct out *body;          /* receives the response body (appended) */
+    struct bytes sent;         /* request body for POST; null: use GET */
     const char *sent_type;     /* its Content-Type */
     long code;                 /* the status code of the response */
 };

@@ -4,8 +4,8 @@
  * The schemas are in a tree under a lock, which is held only to search and to insert. So two
  * threads may fetch the same schema at the same time; the second one drops its copy.
  *
- * A schema can refer to others: types of Avro, imports of Protobuf. They are fetched first, each
- * after those that it needs itself, which is the order that avro_schema_parse wants.
+ * A schema can refer to others: types of Avro, imports of Protobuf. They are fetched first, in
+ * dependency order, as avro_schema_parse requires.
  */
 #include "processors/remote/registry.h"
 
@@ -45,7 +45,7 @@ struct registry {
     const atomic_bool *cancel; /* or NULL */
     struct tree schemas;       /* struct registry_entry by id */
     const struct registry_schema *written;
-    /* The last failures; one of the schema `id` is at id % FAILURES. */
+    /* Recent failures, indexed by schema id % FAILURES. */
     struct failure {
         uint32_t id;
         int status; /* 0: none */
@@ -65,8 +65,8 @@ struct fetch {
     struct reference {
         struct bytes subject;
         int64_t version;
-    } references[REGISTRY_REFERENCES_MAX];               /* found */
-    struct protobuf_file files[REGISTRY_REFERENCES_MAX]; /* fetched */
+    } references[REGISTRY_REFERENCES_MAX];               /* references seen so far */
+    struct protobuf_file files[REGISTRY_REFERENCES_MAX]; /* schemas fetched so far */
     size_t reference_count, file_count;
 };
 
@@ -197,7 +197,7 @@ static int fetch_json(struct fetch *fetch, const char *path, struct bytes sent, 
 
 static int fetch_references(struct fetch *fetch, const struct json_value *schema);
 
-/* Append a text for a path of a URL: other characters than letters, digits and "-._" as %XX. */
+/* Append text to a URL path, percent-encoding all but letters, digits and "-._". */
 static void write_escaped(struct out *path, struct bytes text)
 {
     for (size_t i = 0; i < text.len; i++) {
@@ -208,13 +208,13 @@ static void write_escaped(struct out *path, struct bytes text)
     }
 }
 
-/* Copy a text into the memory of the fetch. */
+/* Copy a text into the arena of the fetch. */
 static struct bytes keep(struct fetch *fetch, struct bytes text)
 {
     return bytes_of(arena_copy(&fetch->arena, text.data, text.len), text.len);
 }
 
-/* Fetch a schema that another one refers to, after those that it needs. */
+/* Fetch a referenced schema, after the schemas that it refers to itself. */
 static int fetch_reference(struct fetch *fetch, const struct json_value *json)
 {
     struct bytes subject = json_member_text(json, "subject"), name = json_member_text(json, "name");
@@ -313,8 +313,8 @@ static const struct registry_schema *find_schema(struct registry *registry, uint
     return node ? &container_of(node, struct registry_entry, node)->schema : NULL;
 }
 
-/* Keep a schema, or free it if another thread was faster. Returns the one to use, or NULL if there
- * are too many. */
+/* Cache a schema, or free it if another thread has cached it first. Returns the one to use, or NULL
+ * if the cache is full. */
 static const struct registry_schema *keep_schema(
     struct registry *registry, struct registry_entry *entry)
 {
@@ -343,7 +343,7 @@ static int load_http(struct fetch *fetch)
     return status;
 }
 
-/* Return the schema of a response, after fetching what it refers to. */
+/* Return the schema in a response, after fetching its references. */
 static int take_schema(struct fetch *fetch, const struct json_value *json, uint32_t id,
     const struct registry_schema **ret)
 {

@@ -1,7 +1,7 @@
 /*
  * registry.h - records in Confluent's framing, and the schema registry that knows their schemas.
  *
- *     0 | schema id, 4 bytes, big-endian | for Protobuf: place of the message | record
+ *     0 | schema id, 4 bytes, big-endian | for Protobuf: message indexes | record
  *
  * A schema is fetched by HTTP when it is first needed, and kept until registry_destroy. A failure
  * is remembered for a second, so that many records with a wrong id do not cause as many requests.
@@ -45,7 +45,8 @@ struct protobuf_schema;
  * connect yet. Returns 0, or -EINVAL with a message in `error`. */
 int registry_create(
     const char *url, struct registry **ret, char *error, size_t error_size) MUST_CHECK;
-/* Let requests end within a second after `cancel` becomes true. Call it before the first one. */
+/* Set a flag that aborts requests within a second of becoming true. Call this before the first
+ * request. */
 void registry_cancel_by(struct registry *registry, const atomic_bool *cancel);
 /* Free the client and all its schemas. Accepts NULL. */
 void registry_destroy(struct registry *registry);
@@ -71,15 +72,16 @@ int registry_schema(struct registry *registry, uint32_t id, const struct registr
 /* Return the newest schema of a subject. */
 int registry_newest(struct registry *registry, struct bytes subject,
     const struct registry_schema **ret, char *error, size_t error_size) MUST_CHECK;
-/* Add a schema to a subject, and return it. One that the subject has already keeps its id. */
+/* Register a schema under a subject, and return it. If it is already registered, it keeps its
+ * id. */
 int registry_register(struct registry *registry, struct bytes subject, enum registry_format format,
     struct bytes text, const struct registry_schema **ret, char *error,
     size_t error_size) MUST_CHECK;
-/* Keep the schema of the records that the owner of the registry writes, and return it; NULL if
- * there is none yet. */
+/* Store and return the schema with which the caller writes its records. The getter returns NULL
+ * until one is stored. */
 void registry_keep_written(struct registry *registry, const struct registry_schema *schema);
 const struct registry_schema *registry_written(struct registry *registry);
-/* Return the part of the URL that messages can show. */
+/* Return the part of the URL that is safe to show in messages. */
 const char *registry_host(const struct registry *registry);
 
 /* Append a framed record as JSON. Returns 0; -EBADMSG if it has no frame or does not fit its
@@ -89,11 +91,11 @@ int registry_to_json(struct registry *registry, struct bytes data, struct out *j
 
 /* Split a framed record into its schema id and the rest. Returns false if it has no frame. */
 bool registry_frame(struct bytes data, uint32_t *ret_id, struct bytes *ret_rest);
-/* Append the frame of a record: its schema id and, if `message` is not NULL, the place of the
- * message. */
+/* Append the frame of a record: its schema id and, if `message` is not NULL, the Protobuf message
+ * indexes. */
 void registry_write_frame(struct out *data, uint32_t id, const struct protobuf_message *message);
-/* Return the message whose place is at the start of `data`, and remove the place. Returns NULL if
- * there is none. */
+/* Parse and remove the message indexes at the start of `data`, and return the Protobuf message type
+ * that they select, or NULL. */
 const struct protobuf_message *registry_read_place(
     const struct protobuf_schema *schema, struct bytes *data);
 

@@ -19,7 +19,7 @@ bool registry_frame(struct bytes data, uint32_t *ret_id, struct bytes *ret_rest)
     return true;
 }
 
-/* The place has the number of levels and an index for each; 0 stands for the first message. */
+/* The encoding is a count and that many indexes. A count of 0 means the first message. */
 const struct protobuf_message *registry_read_place(
     const struct protobuf_schema *schema, struct bytes *data)
 {
@@ -61,7 +61,7 @@ int registry_to_json(
     return status;
 }
 
-/* Append the place of a message, as registry_read_place reads it. */
+/* Append the message indexes, as registry_read_place reads them. */
 static void write_place(struct out *data, const struct protobuf_message *message)
 {
     int32_t indexes[FORMATS_DEPTH_MAX];
