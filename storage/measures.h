@@ -1,5 +1,5 @@
 /*
- * measures.h - what the metrics of a broker show of the storage, besides the counters in
+ * measures.h - storage figures for the broker's metrics, besides the counters in struct
  * storage_stats.
  */
 #ifndef STORAGE_MEASURES_H
@@ -14,7 +14,7 @@ struct storage;
 struct storage_measures {
     /* Positions in the write-ahead log, in bytes since the data directory was created (wal.h). */
     uint64_t appended, written, durable, released;
-    uint64_t disk_size, disk_free; /* of the file system with the data, in bytes; 0: unknown */
+    uint64_t disk_size, disk_free; /* bytes in the data's file system; 0: unknown */
     /* Valid until storage_destroy: */
     const struct histogram *sync;   /* durable writes and syncs of the write-ahead log */
     const struct histogram *commit; /* from a request for durability until it is met */

@@ -133,7 +133,7 @@ uint32_t storage_epoch(const struct storage *storage);
 /* Return whether the process before this one ended without storage_close. */
 bool storage_was_unclean(const struct storage *storage);
 /* Return how many ms have certainly passed since the wall clock showed a stored time, also if the
- * clock was or is wrong (platform/clock_steps.h). Whatever expires must ask this function. */
+ * clock was or is wrong (platform/clock_steps.h). All expiry must use this function. */
 int64_t storage_age_ms(struct storage *storage, int64_t time_ms);
 
 /* ---- topics and logs ------------------------------------------------------------------------- */
@@ -197,7 +197,7 @@ size_t storage_log_count(const struct storage *storage);
 /* Return the log of the partition, or NULL if the partition does not exist. */
 struct log *topic_log(const struct topic *topic, int32_t partition);
 
-/* Return about how many bytes the batches from an offset on have. */
+/* Return the approximate size in bytes of the batches from `offset` on. */
 uint64_t log_bytes_from(const struct log *log, int64_t offset);
 
 /* ---- waiting --------------------------------------------------------------------------------- */
@@ -475,7 +475,7 @@ struct log_read {
      * one_max (0: no limit). */
     bool at_least_one;
     size_t one_max;
-    /* Memory for the result, unless a worker thread copies it; NULL: that of the platform. */
+    /* Pool for the result, unless a worker thread copies it; NULL: the platform's pool. */
     struct buffer_pool *buffers;
     /* If not NULL, the result may be a range of a file (segment/file_range.h). */
     struct file_ranges *file_ranges;

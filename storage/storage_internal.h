@@ -82,7 +82,7 @@ struct storage {
     struct compaction compaction;
     struct finalizer finalizer;
     struct large_batches large_batches;
-    struct backup *backup; /* NULL: none runs */
+    struct backup *backup; /* NULL: no backup is running */
 
     char cluster_id[UUID_TEXT_LEN + 1];
     uint32_t epoch;    /* leader epoch of all logs: the number of unclean stops */

@@ -1,8 +1,8 @@
 /*
  * backup.h - copies the data of a running storage into another directory.
  *
- * The copy has the files that a start finds after a kill -9, so the recovery of storage_open makes
- * it whole. It contains everything that was acknowledged when the backup was requested.
+ * The copy looks like the data directory after a kill -9, so storage_open recovers it as it does
+ * after a crash. It contains everything that was acknowledged when the backup was requested.
  */
 #ifndef STORAGE_BACKUP_BACKUP_H
 #define STORAGE_BACKUP_BACKUP_H
@@ -11,10 +11,10 @@
 
 struct backup;
 
-/* Copy the data to `dir` on the disk `to`, which is destroyed in any case. `done` is called later
- * with 0, or with -errno after the files were deleted: -EEXIST if `dir` exists. Returns -EBUSY if a
- * backup runs, -EINVAL if `dir` is in the data directory, -ESHUTDOWN if the storage closes or has
- * failed. */
+/* Copy the data to `dir` on the disk `to`, which this call always destroys. `done` is called later
+ * with 0, or with -errno after the partial copy was deleted: -EEXIST if `dir` exists.
+ * Returns -EBUSY if a backup runs, -EINVAL if `dir` is in the data directory, -ESHUTDOWN if the
+ * storage closes or has failed. */
 int storage_backup(struct storage *storage, struct disk *to, const char *dir,
     void (*done)(void *context, int status), void *context) MUST_CHECK;
 

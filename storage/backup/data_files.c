@@ -103,7 +103,7 @@ static bool is_zero(const uint8_t *data, size_t len)
 }
 
 /* Hash file->size bytes, and write them to `to` unless it is NULL. Chunks of zeros, such as the
- * unused end of a file, become holes. So does the end of a file that has become shorter. */
+ * unused end of a file, become holes. So does the missing end of a file that has shrunk. */
 static int pass_content(
     struct data_copy *copy, struct data_file *file, struct disk_file *from, struct disk_file *to)
 {
@@ -178,8 +178,8 @@ static int copy_directory(struct data_copy *copy, const char *name)
     bool exists = status != -ENOENT;
     if (status == 0)
         status = copy->to->table->mkdir(copy->to, to);
-    /* wal/boot is only about the original files (wal_boot.h). Without it in the manifest, a start
-     * also notices a copy over a directory that has no other file to spare. */
+    /* Skip wal/boot, which describes only the original files (wal_boot.h). As the manifest lacks
+     * it, a leftover one also reveals a backup that was copied over old data. */
     for (size_t i = 0; status == 0 && i < files.count; i++)
         status = strcmp(files.names[i], "wal/boot") == 0 ? 0 : copy_file(copy, files.names[i]);
     if (status == 0)

@@ -53,8 +53,8 @@ struct data_copy {
 int data_copy_state(struct data_copy *copy) MUST_CHECK;
 /* Copy and sync the directories of the logs and plugins. */
 int data_copy_logs(struct data_copy *copy) MUST_CHECK;
-/* Write the manifest (manifest.h), and last DATA_FORMAT_FILE, without which a start refuses the
- * copy. Then the copy is durable, with its name. */
+/* Write the manifest (manifest.h) and finally DATA_FORMAT_FILE, without which a start refuses the
+ * copy. Afterwards the copy and its directory entry are durable. */
 int data_copy_finish(struct data_copy *copy) MUST_CHECK;
 
 #endif

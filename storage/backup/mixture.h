@@ -17,9 +17,10 @@ struct wal_recovery_result;
  * changes the files. */
 int mixture_check_manifest(struct storage *storage) MUST_CHECK;
 
-/* Backups of older versions have no manifest. Copied over their directory, they replace both
- * checkpoints, unless they are from before the second one. These functions find the checkpoint that
- * is left then. Call the first after the checkpoint is loaded, the second after the replay. */
+/* Detect a backup without a manifest (from an older version) that was copied over its own data
+ * directory. If it was taken before the second checkpoint file existed, a newer checkpoint survives
+ * the copy; these functions find it. Call the first after the checkpoint is loaded, the second
+ * after the replay. */
 int mixture_check_checkpoints(struct storage *storage) MUST_CHECK;
 int mixture_check_wal(struct storage *storage, const struct wal_recovery_result *wal) MUST_CHECK;
 

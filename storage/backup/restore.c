@@ -19,11 +19,11 @@ struct restore {
     struct disk *disk;
     char *new_dir, *old_dir;
     struct disk_file *backup_lock, *lock;
-    struct listing entries; /* of the data directory, before the restore */
-    bool has_manifest;      /* the backup has one */
+    struct listing entries; /* entries of the data directory before the restore */
+    bool has_manifest;      /* the backup has a manifest */
 };
 
-/* Report an error, or a fact if `status` is 0. Returns `status`. */
+/* Report an error, or only information if `status` is 0. Returns `status`. */
 PRINTF_LIKE(3, 4) static int say(const struct restore *restore, int status, const char *format, ...)
 {
     char line[LINE_SIZE];
@@ -170,8 +170,7 @@ static int copy_backup(struct restore *restore)
     return restore->has_manifest ? compared : check_copy(restore);
 }
 
-/* Fill restore.new. After an error the directory is as before, also if that was an interrupted
- * restore. */
+/* Fill restore.new. An error leaves the directory as it was, even after an interrupted restore. */
 static int prepare(struct restore *restore)
 {
     struct disk *disk = restore->disk;
@@ -193,7 +192,7 @@ static int prepare(struct restore *restore)
 
 /* ---- steps 2 and 3: the exchange ------------------------------------------------------------- */
 
-/* Move the data among `entries`: with `format` only DATA_FORMAT_FILE, otherwise all the rest. */
+/* Move the data files among `entries`: with `format` only DATA_FORMAT_FILE, else all others. */
 static int move_data(const struct restore *restore, const struct listing *entries,
     const char *from_dir, const char *to_dir, bool format)
 {
@@ -260,7 +259,8 @@ static int open_old(const struct restore *restore)
     return say_errno(restore, status, "create", restore->old_dir);
 }
 
-/* DATA_FORMAT_FILE leaves first and arrives last, for versions that do not know restore.new. */
+/* Move the old data aside. DATA_FORMAT_FILE leaves first and arrives last, for older versions,
+ * which do not know restore.new. */
 static int move_old_out(const struct restore *restore)
 {
     const char *dir = restore->config->dir;

@@ -5,8 +5,8 @@
  *  2. Move the data of DIR to DIR/restore.old, and rename that to DIR/replaced.N.
  *  3. Move the copy into DIR, and remove DIR/restore.new.
  *
- * A start refuses a directory with restore.new, so no broker sees a state in between. After an
- * interruption at any point, the same steps lead to the same result. Only restore.new is ever
+ * A start refuses a directory with restore.new, so no broker sees a partial restore. After an
+ * interruption at any point, repeating the steps gives the same result. Only restore.new is ever
  * deleted. Everything happens inside DIR, which may be a mount point.
  */
 #ifndef STORAGE_BACKUP_RESTORE_H

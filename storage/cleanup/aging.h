@@ -1,6 +1,6 @@
 /*
- * aging.h - the age of segments and of other stored times, for whatever expires. Only for files in
- * storage/; others call storage_age_ms. platform/clock_steps.h has the rules for wrong clocks.
+ * aging.h - the age of segments and of other stored times, for retention and expiry. Only for files
+ * in storage/; others call storage_age_ms. platform/clock_steps.h has the rules for wrong clocks.
  */
 #ifndef STORAGE_CLEANUP_AGING_H
 #define STORAGE_CLEANUP_AGING_H
@@ -14,7 +14,7 @@ const struct clock_steps *aging_update(struct storage *storage);
 
 struct segment_age {
     int64_t ms;
-    bool unknown; /* a wrong clock hides the age: it is at least `ms` */
+    bool unknown; /* the clock was wrong, so `ms` is only a lower bound */
 };
 
 /* Return the age of a segment's newest record. As in Kafka, it follows from the largest timestamp.

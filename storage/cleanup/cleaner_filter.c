@@ -182,7 +182,7 @@ static bool horizon_is_over(const struct cleaner_filter *filter, const struct ba
     int64_t horizon_ms = batch->base_timestamp, set_ms;
     if (!has_horizon(batch) || !DURABILITY_RULE(CLEAN_HORIZON))
         return has_horizon(batch);
-    /* A clock that was behind has set the horizon too early. */
+    /* Also check the horizon's age: a clock that was behind may have set it too early. */
     return horizon_ms <= filter->clock.now_ms &&
            (__builtin_sub_overflow(horizon_ms, filter->delete_retention_ms, &set_ms) ||
                clock_steps_age_ms(&filter->clock, set_ms) >= filter->delete_retention_ms);

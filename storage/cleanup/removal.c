@@ -44,7 +44,7 @@ struct removal {
     char *directory;   /* directory of a segment, synced after the removal */
     struct segment *segment;
     struct log *log;     /* log of the segment or directory; NULL: no log has this directory */
-    struct list blocked; /* struct log_body that wait until the directory is removed */
+    struct list blocked; /* the log_body entries that wait for this directory's removal */
     uint64_t lsn;        /* the removal may start when the write-ahead log is durable up to here */
     bool whole;          /* remove the directory itself, not only files in it */
     /* only for a scrub: the files that belong to segments of the log, sorted */

@@ -23,7 +23,7 @@ static bool syncfs_reports_errors(void)
     return major > 5 || (major == 5 && minor >= 17);
 }
 
-/* Asks the driver of btrfs, whose files have no number of a block device. */
+/* Confirms btrfs with an ioctl, because its files report no block device number. */
 static bool btrfs_answers(int fd)
 {
     struct btrfs_ioctl_fs_info_args info = { 0 };

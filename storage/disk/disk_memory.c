@@ -4,9 +4,9 @@
  * One lock protects everything. A call holds it only while it copies bytes or references. If memory
  * runs out, the call fails: it must not abort while it holds the lock.
  *
- * memory_file.h explains which bytes a power cut leaves. Directories and names are always durable.
+ * memory_file.h explains which bytes survive a power cut. Directories and names are always durable.
  *
- * The disk outlives the scope (scope.h) of the broker that uses it, so its memory belongs to none.
+ * The disk outlives the scope (scope.h) of the broker that uses it, so its memory is in no scope.
  */
 #include "storage/disk/disk_memory.h"
 
@@ -25,7 +25,7 @@
 /* A file or a directory. */
 struct node {
     struct tree_node link;
-    char *path;          /* NULL: it was removed, but is open */
+    char *path;          /* NULL: removed, but still open */
     char *new_path;      /* only during a rename */
     struct list unnamed; /* in memory->unnamed, if it was removed */
     bool directory, locked;
@@ -42,9 +42,9 @@ struct disk_file {
 struct memory {
     struct disk disk;
     pthread_mutex_t lock;
-    struct scope_heap *heap; /* where the thread with the lock allocates memory otherwise */
-    struct tree nodes;       /* by path */
-    struct list unnamed;     /* struct node: removed, but open */
+    struct scope_heap *heap; /* the lock holder's own heap, restored at unlock */
+    struct tree nodes;       /* all nodes, ordered by path */
+    struct list unnamed;     /* nodes that are removed, but still open */
     uint64_t limit;
     uint64_t used; /* bytes in the pages of all files; a hole counts, too */
     int fault;     /* see disk_memory_set_fault */
@@ -75,7 +75,7 @@ static int unlock(struct memory *memory, int status)
 
 /* ---- memory ---------------------------------------------------------------------------------- */
 
-/* Return both texts as one, or NULL. */
+/* Return the concatenation of a and b, or NULL if memory runs out. */
 static char *try_join(const char *a, const char *b)
 {
     size_t len = strlen(a), size = mem_text_size(b);
@@ -89,7 +89,7 @@ static char *try_join(const char *a, const char *b)
 
 /* ---- content --------------------------------------------------------------------------------- */
 
-/* Count the pages of a file that had `before` bytes in its pages. */
+/* Update memory->used after a change of a file whose pages took `before` bytes. */
 static void count_used(struct memory *memory, const struct node *node, uint64_t before)
 {
     memory->used += memory_file_bytes(&node->file) - before;
@@ -235,8 +235,7 @@ static int memory_mkdir(struct disk *disk, const char *path)
     return unlock(memory, add_node(memory, path, true) ? 0 : -ENOMEM);
 }
 
-/* Replace *path, which next_below understands, by the path of the next node below a directory, or
- * by NULL after the last one. */
+/* Advance *path (see next_below) to the next node below a directory, or to NULL at the end. */
 static int step_below(struct disk *disk, const char *directory, char **path)
 {
     struct memory *memory = lock(disk);
@@ -279,7 +278,7 @@ static int prepare_move(struct node *node, const char *from, const char *to)
     return node->new_path ? 0 : -ENOMEM;
 }
 
-/* Let the node have its new path. */
+/* Re-insert the node under its new path. */
 static void move(struct memory *memory, struct node *node)
 {
     (void)tree_remove(&memory->nodes, node->path);
@@ -468,7 +467,7 @@ static void memory_flush(struct disk *disk)
         op->status = run(memory, op);
         list_append(&memory->finished, &op->link);
     }
-    (void)eventfd_write(memory->eventfd, 1); /* fails only if the descriptor is readable anyway */
+    (void)eventfd_write(memory->eventfd, 1); /* can fail only if it is readable already */
 }
 
 static int memory_poll_descriptor(struct disk *disk)

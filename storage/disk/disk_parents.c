@@ -52,8 +52,8 @@ int disk_sync_parents(struct disk *disk, const char *dir, struct disk_file *insi
         status = disk->table->sync_dir(disk, path);
         if (status != -EACCES && status != -EINVAL)
             continue;
-        /* An error of sync_all may be that of another program's file. If the file system itself
-         * has failed, so does the sync that follows. */
+        /* Ignore errors of sync_all, which may concern another program's file. If the file system
+         * itself has failed, the following sync fails too. */
         (void)disk->table->sync_all(inside);
         status = disk->table->sync(inside);
     }

@@ -88,7 +88,7 @@ void disk_posix_close(struct disk_file *file)
     if (!file)
         return;
     if (file->locked)
-        (void)flock(file->fd, LOCK_UN); /* a child process may have the descriptor, too */
+        (void)flock(file->fd, LOCK_UN); /* a child process may have inherited the descriptor */
     scope_file_closing(file->fd);
     (void)close(file->fd); /* ignore errors: the caller has synced what must be durable */
     mem_free(file);
@@ -351,7 +351,7 @@ int disk_posix_lock(struct disk_file *file)
 
 bool disk_posix_is_buffered(struct disk_file *file)
 {
-    /* On a share, O_DIRECT bypasses only this machine's page cache, not that of the server. */
+    /* On a network share, O_DIRECT bypasses only the local page cache, not the server's. */
     return !file->medium.local || !atomic_load_explicit(&file->direct, memory_order_relaxed);
 }
 

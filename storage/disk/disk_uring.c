@@ -165,7 +165,7 @@ static bool uring_is_idle(const struct disk *disk)
     return container_of_const(disk, struct disk_uring, disk)->pending == 0;
 }
 
-/* The kernel uses the memory of an operation until it has ended. */
+/* Waits for all operations, because the kernel uses their memory until they complete. */
 static void uring_abandon(struct disk *disk)
 {
     struct disk_uring *uring = uring_of(disk);

@@ -10,12 +10,12 @@
 enum { PAGE = 16384, BLOCK_PAGES = 64 };
 
 struct page {
-    atomic_uint references; /* from blocks */
+    atomic_uint references; /* number of blocks that share the page */
     uint8_t data[PAGE];
 };
 
 struct memory_block {
-    atomic_uint references;          /* from lists of blocks */
+    atomic_uint references;          /* number of block lists that share the block */
     struct page *pages[BLOCK_PAGES]; /* NULL: a page of zeros */
 };
 
@@ -50,13 +50,13 @@ static void block_unref(struct memory_block *block)
     mem_free(block);
 }
 
-/* Return whether only one list has the block, so that the owner of the list may change it. */
+/* Return whether the block is not shared, so that it may be changed in place. */
 static bool block_is_own(const struct memory_block *block)
 {
     return atomic_load_explicit(&block->references, memory_order_acquire) == 1;
 }
 
-/* The same for a page of such a block. */
+/* Return whether a page of an unshared block is itself not shared. */
 static bool page_is_own(const struct page *page)
 {
     return atomic_load_explicit(&page->references, memory_order_acquire) == 1;
@@ -82,8 +82,7 @@ static struct page *page_at(const struct memory_pages *pages, size_t index)
     return block ? block->pages[index % BLOCK_PAGES] : NULL;
 }
 
-/* Return the place of a page in a block that no other list has: a new one, or a copy if the block
- * is shared. NULL: no memory. */
+/* Return the address of a page pointer, after creating or unsharing its block. NULL: no memory. */
 static struct page **page_place(struct memory_pages *pages, size_t index)
 {
     struct memory_block *block = pages->blocks[index / BLOCK_PAGES];
@@ -100,7 +99,7 @@ static struct page **page_place(struct memory_pages *pages, size_t index)
     return &block->pages[index % BLOCK_PAGES];
 }
 
-/* Return a page that no other block has, to write [at, at + len) of it. NULL: no memory. */
+/* Return an unshared page in which to write [at, at + len). NULL: no memory. */
 static struct page *page_to_write(struct memory_pages *pages, size_t index, size_t at, size_t len)
 {
     struct page **place = page_place(pages, index);
@@ -142,7 +141,7 @@ static int reserve(struct memory_file *file, size_t pages)
     return 0;
 }
 
-/* Let `to` share all pages of `from`. It has room for them. */
+/* Make `to` share all pages of `from`. `to` must have room for them. */
 static void share(const struct memory_pages *from, struct memory_pages *to)
 {
     size_t end = blocks_for(from->count > to->count ? from->count : to->count);
@@ -190,9 +189,9 @@ static bool is_zero(const uint8_t *data, size_t len)
     return len == 0 || (data[0] == 0 && memcmp(data, data + 1, len - 1) == 0);
 }
 
-/* Return whether a write would have no effect except that it ends the sharing of a page, or that it
- * creates a page of zeros. A recovery writes many bytes that a file has already, and a new file of
- * the write-ahead log consists of zeros. */
+/* Return whether a write would only unshare a page without changing it, or create a page of zeros.
+ * Both are common: recovery rewrites many existing bytes, and new files of the write-ahead log are
+ * all zeros. */
 static bool is_needless(
     const struct memory_pages *pages, size_t index, size_t at, const uint8_t *data, size_t len)
 {

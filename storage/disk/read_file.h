@@ -5,8 +5,8 @@
 #include "protocol/base/bytes.h"
 #include "protocol/base/check.h"
 
-/* Read a file, a pipe or a device to its end. `text` is empty before. Returns 0; -EFBIG if there
- * are more than `size_max` bytes; or another -errno. After an error, `text` can have a part. */
+/* Read a file, a pipe or a device to its end, into the empty `text`. Returns 0; -EFBIG if there are
+ * more than `size_max` bytes; or another -errno, which may leave partial data in `text`. */
 int read_file(const char *path, size_t size_max, struct out *text) MUST_CHECK;
 
 #endif

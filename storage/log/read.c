@@ -480,7 +480,7 @@ enum { PREFETCH_MIN = 64 * 1024 }; /* fewer bytes are cheaper to copy in the job
 struct log_read_state {
     struct read_job job;
     struct log_read *read; /* NULL: the read was cancelled */
-    bool prefetch;         /* the job leaves the bytes in the page cache; it may clear this */
+    bool prefetch;         /* only fill the page cache; the job may clear this flag */
     struct read_limits limits;
     int64_t end_offset; /* value of read->end_offset at the start of the read */
     struct buffer *buffer;
@@ -505,7 +505,7 @@ static size_t prefetch_len(const struct segment_reader *reader, uint64_t from, s
 }
 
 /* Bring the next bytes into the page cache, and verify them. Returns whether the event loop can
- * read them now. After an error, the read that follows finds it again. */
+ * read them now. Errors are left for the following read to report. */
 static bool read_job_prefetch(struct read_job *job, size_t max_bytes)
 {
     const struct segment_reader *reader = &job->reader;
@@ -621,7 +621,7 @@ static int log_read_from_segment(
     if (status == 0 && read->file_ranges)
         read->buffer =
             file_range_create(read->file_ranges, &reader, &segment->index, &location, &limits);
-    /* A copy that stops at a missing page would be wasted. */
+    /* Check the last page first: a copy that stops at an uncached page would be wasted. */
     size_t ahead = may_prefetch ? prefetch_len(&reader, location.position, limits.max_bytes) : 0;
     if (status == 0 && !read->buffer && ahead > 0 &&
         !segment_reader_is_cached(&reader, location.position + ahead - 1))

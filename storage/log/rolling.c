@@ -52,7 +52,7 @@ static bool retention_needs_roll(const struct log *log, int64_t first, int64_t n
     const struct topic_config *config = &log->topic->config;
     if (log->body->segment_count >= ROLLING_SEGMENTS_MAX)
         return false;
-    /* A segment that was begun while a clock was far ahead never gets old. */
+    /* A segment begun while a clock was far ahead would otherwise never expire. */
     if (next >= 0 && first > next && first - next > year_ms)
         return are_far_apart(config, next, first);
     return config->retention_ms < config->segment_ms && are_far_apart(config, first, next);

@@ -12,11 +12,11 @@
 #include "storage/storage.h"
 
 enum {
-    ROLLING_PARTS = 4, /* a segment has at most this part of retention.bytes and retention.ms, */
-    ROLLING_BYTES_MIN = 1 << 20, /* but need not be smaller than this */
-    ROLLING_MS_MIN = 60 * 1000,  /* or shorter than this */
-    /* A log with so many segments gets no more for the sake of retention.ms. Otherwise an import of
-     * years of records could make a file for each batch. */
+    ROLLING_PARTS = 4, /* a segment holds at most 1/4 of retention.bytes and retention.ms */
+    ROLLING_BYTES_MIN = 1 << 20, /* lower bound of that limit in bytes */
+    ROLLING_MS_MIN = 60 * 1000,  /* lower bound of that limit in time */
+    /* With this many segments, a log no longer rolls because of retention.ms. Otherwise an import
+     * of years of records could create a file for each batch. */
     ROLLING_SEGMENTS_MAX = 64,
 };
 

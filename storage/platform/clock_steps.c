@@ -37,7 +37,7 @@ static void undo_forward(struct clock_steps *steps, int64_t by_ms)
 
 int64_t clock_steps_update(struct clock_steps *steps, struct clock *clock)
 {
-    /* The time is read first. If it were read last, a step in between would count as time. */
+    /* Read the wall clock first. Otherwise a step between the reads would count as elapsed time. */
     steps->now_ms = clock_wall_ms(clock);
     int64_t by_ms = clock_boot_ms(clock) - steps->boot_ms;
     if (by_ms > -CLOCK_STEP_MIN_MS && by_ms < CLOCK_STEP_MIN_MS) {
@@ -67,7 +67,7 @@ int64_t clock_steps_age_ms(const struct clock_steps *steps, int64_t time_ms)
         return int64_max(steps->now_ms - steps->since_ms, 0);
     for (int i = 0; i < steps->count; i++) {
         const struct clock_step *step = &steps->forward[i];
-        /* The clocks of other machines go on from where this one was. */
+        /* Timestamps from other machines keep advancing from this clock's old time. */
         int64_t from_ms = int64_max(step->from_ms, steps->now_ms - step->by_ms);
         if (time_ms <= from_ms && time_ms < step->to_ms)
             time_ms = int64_min(time_ms + step->by_ms, step->to_ms);

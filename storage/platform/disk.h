@@ -101,9 +101,9 @@ struct disk_table {
      * returns an error if a page of this file system could not be written since the file was
      * opened, even a page of another program. */
     int (*sync_all)(struct disk_file *file);
-    /* Returns an id of the file system of a DISK_WRITE file if sync_all, followed by the sync of
-     * one file, is there as good as a sync of every file and directory, including the report of
-     * errors. Otherwise returns 0. Does not block. May be NULL. */
+    /* Returns an id of the file system of a DISK_WRITE file, or 0. An id promises that there
+     * sync_all, followed by the sync of one file, is as good as syncing every file and directory,
+     * and reports the same errors. Does not block. May be NULL. */
     uint64_t (*sync_all_id)(struct disk_file *file);
     int (*rename)(struct disk *disk, const char *from, const char *to);
     int (*remove)(struct disk *disk, const char *path); /* removes a file or an empty directory */
@@ -113,7 +113,7 @@ struct disk_table {
      * has ended. */
     int (*lock)(struct disk_file *file);
     /* Returns true if I/O may use a page cache: the file was opened without DISK_DIRECT, or its
-     * file system does not support direct I/O, or it may be a share. */
+     * file system does not support direct I/O, or it may be a network share. */
     bool (*is_buffered)(struct disk_file *file);
     /* Returns an id of the running kernel and the device under the file, or 0 if unknown. If two
      * processes get the same id, the machine did not crash in between, so the second process sees
@@ -136,7 +136,7 @@ struct disk_table {
     bool (*is_idle)(const struct disk *disk);
     /* Frees the disk. No operation may be in flight. */
     void (*destroy)(struct disk *disk);
-    /* After the scope of the disk has failed (scope.h): waits for the operations in flight, ends
+    /* Cleans up after the disk's scope has failed (scope.h): waits for operations in flight, ends
      * the thread, and closes what scope_free does not. Only the disks of a server have it. */
     void (*abandon)(struct disk *disk);
 };

@@ -302,8 +302,8 @@ static bool sync_job_start(struct storage *storage)
     return true;
 }
 
-/* A segment for which a successful syncfs is enough. Its file stays open until the end of the
- * syncfs, so that it can still report its errors. */
+/* A segment that the syncfs covers. Its file stays open until the syncfs ends, so that the file can
+ * still report its own errors. */
 struct taken_segment {
     struct segment *segment;
     bool name_dirty;
@@ -346,8 +346,8 @@ static void syncfs_job_free(struct checkpoint *checkpoint)
     checkpoint->syncfs_job = NULL;
 }
 
-/* Queue the taken segments for syncs of their own. Later checkpoints take none: syncfs reports an
- * error only once, and this one may belong to a segment that was written meanwhile. */
+/* Queue the covered segments for individual syncs. Later checkpoints do not rely on syncfs: it
+ * reports an error only once, and this one may belong to a segment written meanwhile. */
 static void syncfs_failed(const struct syncfs_job *job)
 {
     struct storage *storage = job->storage;
@@ -385,9 +385,9 @@ static void syncfs_done(struct work_job *work)
     storage_close_step(storage);
 }
 
-/* Mark the segments as clean for which the syncfs is enough. Do this before it starts, so that a
- * write during the syncfs marks its segment as dirty again. The directory of a log can be a link to
- * another file system. */
+/* Mark the segments that the syncfs covers as clean. Do this before it starts, so that a write
+ * during the syncfs marks its segment as dirty again. Compare file system ids, because the
+ * directory of a log can be a link to another file system. */
 static void syncfs_take_segments(struct syncfs_job *job, uint64_t id)
 {
     struct storage *storage = job->storage;

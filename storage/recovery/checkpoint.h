@@ -46,7 +46,7 @@ struct checkpoint {
     uint32_t job_count;
     struct save_job *save_job;
     struct syncfs_job *syncfs_job; /* the running syncfs, or NULL */
-    bool syncfs_failed; /* since the start; a syncfs no longer replaces the syncs of files */
+    bool syncfs_failed;            /* a syncfs has failed, so files are synced one by one */
     struct timer timer;
 };
 

@@ -12,7 +12,7 @@ struct listing {
     size_t count, capacity;
 };
 
-/* Add a name, which the listing frees. */
+/* Add a name. The listing takes ownership of it. */
 void listing_add(struct listing *listing, char *name);
 /* Add the names in a directory, in any order. Returns 0 or -errno. Call listing_done in any
  * case. */

@@ -68,10 +68,10 @@ struct replay_run {
 struct recovery {
     struct storage *storage;
     struct disk *disk;
-    struct listing files; /* of the data directory, sorted */
+    struct listing files; /* names in the data directory, sorted */
     struct list runs;
     uint64_t run_bytes;
-    struct out spare[REPLAY_SPARE_MAX]; /* empty buffers, because the first use of memory is slow */
+    struct out spare[REPLAY_SPARE_MAX]; /* buffers for reuse; fresh memory is slow to touch */
     size_t spare_count;
     uint64_t records;
     struct loss_report loss_report;
@@ -135,7 +135,7 @@ static int directory_list(struct recovery *recovery)
     return status;
 }
 
-/* Refuse a directory into which a backup has not arrived completely. */
+/* Refuse a directory that holds an incomplete backup or an interrupted restore. */
 static int directory_is_complete(const struct recovery *recovery)
 {
     const struct storage *storage = recovery->storage;
@@ -517,8 +517,8 @@ static int replay_batch(struct recovery *recovery, uint64_t lsn, const struct wa
         damaged = true;
     }
     struct segment *before = log_active_segment(log), *segment = log_add_batch(log, &view, 0);
-    /* With other limits of segments, the last process has appended this batch to `before`. An empty
-     * write lets writeback_truncate_files find the rest of that file. */
+    /* With different segment limits, the previous process may have appended this batch to `before`.
+     * An empty write makes writeback_truncate_files cut off the rest of that file. */
     if (before && before != segment && before->unchecked &&
         !(before->meta.flags & SEGMENT_LARGE_BATCH)) {
         int status = replay_run_add(recovery, log, before, bytes_of("", 0));

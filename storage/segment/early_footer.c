@@ -29,7 +29,7 @@ void early_footer_drop(struct early_footers *all, struct segment *segment)
     mem_free(early);
 }
 
-/* Return whether there is a place for another footer. Drops an idle one if necessary. */
+/* Return whether there is room for another footer. Drops an idle one if necessary. */
 static bool make_room(struct early_footers *all, int64_t now_ns)
 {
     if (all->count < EARLY_FOOTERS_MAX)

@@ -3,8 +3,8 @@
  * finalizer does not have to read the segment again.
  *
  * A segment has an early footer only if write-back has written it from its first byte since the
- * start. At most EARLY_FOOTERS_MAX segments have one, each of at most 512 KiB. A new segment takes
- * the place of one that was not written for EARLY_FOOTER_IDLE_MS.
+ * start. At most EARLY_FOOTERS_MAX segments have one, each of at most 512 KiB. A new segment evicts
+ * one that was not written for EARLY_FOOTER_IDLE_MS.
  *
  * While a write-back job uses the segment, only that job accesses the footer.
  */
@@ -21,7 +21,7 @@ struct segment;
 enum { EARLY_FOOTERS_MAX = 32, EARLY_FOOTER_IDLE_MS = 10000 };
 
 struct early_footers {
-    struct list by_age; /* struct early_footer; the first was written longest ago */
+    struct list by_age; /* struct early_footer, least recently written first */
     uint32_t count;
 };
 

@@ -46,7 +46,7 @@ void file_cache_touch(struct file_cache *cache, struct segment *segment);
 /* Give an open file to the segment. Close `file` instead if the segment already has an open file or
  * was dropped. */
 void file_cache_add_file(struct file_cache *cache, struct segment *segment, struct disk_file *file);
-/* The same for a file that a reader has opened. It may be the next one to be closed. */
+/* Like file_cache_add_file, for a file that a reader has opened. It may be evicted first. */
 void file_cache_offer_file(
     struct file_cache *cache, struct segment *segment, struct disk_file *file);
 /* Close the segment's file and free its index. */

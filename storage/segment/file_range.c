@@ -1,4 +1,4 @@
-/* See file_range.h. The index leads close to the end of a range, and headers to the exact end. */
+/* See file_range.h. The index finds the approximate end of a range, batch headers the exact end. */
 #include "storage/segment/file_range.h"
 
 #include <fcntl.h>
@@ -48,7 +48,7 @@ static void file_range_destroy(struct buffer *buffer)
     struct file_range *range = file_range_of(buffer);
     range->owner->count--;
     scope_file_closing(range->fd);
-    (void)close(range->fd); /* nothing was written with this descriptor */
+    (void)close(range->fd); /* ignore errors: nothing was written */
     mem_free(range);
 }
 

@@ -4,7 +4,7 @@
 
 #include <errno.h>
 #include <string.h>
-/* The state of a hash is in our own memory, so its layout must be that of the functions. */
+/* Inline XXH3: we allocate its state ourselves, so the layout must match the functions. */
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 

@@ -120,7 +120,7 @@ struct wal {
     bool is_crowded;       /* more than half of files_max are in use: request a checkpoint */
     struct wal_stats stats;
     struct wal_times times;
-    uint64_t timed_lsn; /* times.commit gets a time when this LSN is durable; 0: none */
+    uint64_t timed_lsn; /* times.commit gets a sample when this LSN is durable; 0: none */
     int64_t timed_ns;   /* when `timed_lsn` was set */
 };
 
@@ -251,8 +251,8 @@ static void wal_begin_file(struct wal *wal)
     };
     wal_file_header_encode(wal_ring_at(wal, wal->appended), &slot->header);
     wal->appended += WAL_BLOCK;
-    /* When all of the ring was used, huge pages take no more memory, and make a direct write
-     * cheaper. The kernel changes the pages in the background, if it has huge pages. */
+    /* Once the whole ring has been used, huge pages cost no extra memory and make direct writes
+     * cheaper. A kernel that has huge pages converts the ring in the background. */
     if (++wal->stats.wraps == 2)
         (void)madvise(wal->ring, wal->file_bytes, MADV_HUGEPAGE);
     wal->is_crowded = wal_files_count(&wal->files, WAL_SLOT_USED) > wal->config.files_max / 2;
@@ -542,7 +542,7 @@ static void interval_timer_update(struct wal *wal)
             wal->io_began_ns + wal->config.interval_ns);
 }
 
-/* Returns whether durability was requested, and times.commit is not being measured. */
+/* Returns whether durability was requested and no sample for times.commit is in progress. */
 static bool wal_needs_timing(const struct wal *wal)
 {
     return !wal->timed_lsn && wal->want_durable > wal->durable;
@@ -554,7 +554,7 @@ static void wal_time_commit(struct wal *wal, int64_t now_ns)
     wal->timed_ns = now_ns;
 }
 
-/* `durable`: it was a durable write or a sync. */
+/* Called when a write or sync has ended. `durable`: it was a durable write or a sync. */
 static void wal_io_ended(struct wal *wal, bool durable)
 {
     wal->io_ended_ns = wal_now_ns(wal);

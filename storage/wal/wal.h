@@ -192,8 +192,8 @@ uint64_t wal_group_end(struct wal *wal);
 void wal_want_durable(struct wal *wal, uint64_t lsn);
 /* Requests that the log is synced up to `lsn` after config.interval_ns, or earlier. */
 void wal_want_interval(struct wal *wal, uint64_t lsn);
-/* Start no further write, sync or file while `held`. wal_is_idle returns when the last one has
- * ended. The caller sets it back before wal_close. */
+/* Start no further write, sync or file creation while `held`. wal_is_idle shows when the last one
+ * has ended. Clear it again before closing the log. */
 void wal_hold(struct wal *wal, bool held);
 /* Starts a write or sync if one is needed and none is in flight. Call it once per loop iteration,
  * after all appends and before disk_table.flush. */
@@ -236,12 +236,12 @@ struct wal_stats {
         marks;
 };
 struct wal_stats wal_stats(const struct wal *wal);
-/* Times since wal_open. */
+/* Latency histograms since wal_open. */
 struct wal_times {
     /* durable writes, and syncs after plain writes */
     struct histogram sync;
-    /* from the request for durability until everything that was requested then is durable; while
-     * one such time is measured, later requests are not */
+    /* from a request for durability until all that was requested by then is durable; sampled:
+     * requests during a measurement are not timed */
     struct histogram commit;
 };
 const struct wal_times *wal_times(const struct wal *wal);

@@ -72,7 +72,7 @@
 
 enum {
     READ_BYTES = 1 << 20,
-    READ_FIRST_BYTES = 64 << 10, /* a log without records ends here */
+    READ_FIRST_BYTES = 64 << 10, /* a small first read suffices for an empty log */
 };
 
 /* What recovery has found where the next record should be. Some functions return this value as an

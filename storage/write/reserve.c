@@ -16,8 +16,8 @@ uint64_t reserve_size(const struct storage *storage)
 }
 
 /* Without a reserve, the write-ahead log still needs the space that the reserve had, and a new
- * reserve needs as much again. If appends were accepted earlier, they could use up the space that
- * the log needs to write them. */
+ * reserve needs as much again. If appends were accepted with less free space, they could use up the
+ * space that the log needs to write them. */
 uint64_t reserve_space_kept(const struct storage *storage, bool created)
 {
     return reserve_size(storage) * (created ? 1 : 2);

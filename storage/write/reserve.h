@@ -32,8 +32,8 @@ int reserve_prepare(struct storage *storage, bool named) MUST_CHECK;
 /* Create the reserve if it is missing and `available`, the free disk space in bytes, is enough. A
  * start calls this after the replay. Blocks. */
 void reserve_restore(struct storage *storage, uint64_t available);
-/* Return how many free bytes do not count as available after the reserve was used. `created`: it
- * exists again, but its size is still part of the measured free space. */
+/* Return how many free bytes must not count as available after the reserve was used. `created`: the
+ * reserve exists again, but was created after the free space was measured. */
 uint64_t reserve_space_kept(const struct storage *storage, bool created);
 /* Free the reserve's disk space. Blocks; any thread may call it. Errors are ignored, because the
  * caller's next write then fails again. */

@@ -38,7 +38,7 @@ struct run {
     char *path;             /* path of the file if the job must open it, else NULL */
     struct iovec *iov;
     int iov_count;
-    struct footer *footer; /* gets the batches when they are written; may be NULL */
+    struct footer *footer; /* receives the written batches; may be NULL */
     uint32_t entries;      /* number of ring entries to write */
     uint64_t position, len;
     uint64_t allocate; /* disk blocks to reserve, in bytes from `position` on */
@@ -96,8 +96,8 @@ static int writeback_run_check_size(struct disk *disk, struct run *run)
                                                    : 0;
 }
 
-/* Return the status of a write whose file or directory could not be synced. A sync that has failed
- * can't be repeated, so the error stops all writes; but not if there was no descriptor for it. */
+/* Map the error of a failed file or directory sync to a write status. A failed sync can't be
+ * retried, so it becomes -EIO and stops all writes, unless only a file descriptor was lacking. */
 static int sync_error(int status)
 {
     return status == -EMFILE || status == -ENFILE ? status : -EIO;
