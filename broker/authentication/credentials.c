@@ -24,7 +24,7 @@ struct configured_user {
 };
 
 struct credentials {
-    uint8_t secret[SECRET_SIZE]; /* the salts of unknown users are made from it */
+    uint8_t secret[SECRET_SIZE]; /* seeds the fake salts of unknown users */
     struct configured_user *users;
     size_t count, capacity;
 };
@@ -49,7 +49,7 @@ struct credentials *credentials_create(const struct broker_config *config)
     struct credentials *credentials = mem_zalloc(1, sizeof(*credentials));
     for (size_t i = 0; i < config->listener_count; i++) {
         const struct listener_config *listener = &config->listeners[i];
-        if (!listener->sasl) /* without SASL, a start does not wait for OpenSSL to initialize */
+        if (!listener->sasl) /* without SASL, skip the slow initialization of OpenSSL */
             continue;
         CHECK(RAND_bytes(credentials->secret, SECRET_SIZE) == 1);
         for (int mechanism = SASL_SCRAM_SHA_256; mechanism <= SASL_SCRAM_SHA_512; mechanism++)
@@ -70,7 +70,7 @@ void credentials_destroy(struct credentials *credentials)
     mem_free(credentials);
 }
 
-/* Fill a credential that no password fits, with a salt that depends on the name. */
+/* Fill in a dummy credential that matches no password, with a salt derived from the name. */
 static void credentials_invent(const struct credentials *credentials, enum sasl_mechanism mechanism,
     const char *name, struct scram_credential *ret)
 {
@@ -90,7 +90,7 @@ bool credentials_find(const struct broker *broker, const struct listener_config 
     const struct credentials *credentials = broker->credentials;
     struct user_credentials stored;
     uint64_t lsn;
-    credentials_invent(credentials, mechanism, name, ret); /* also for known users: equal time */
+    credentials_invent(credentials, mechanism, name, ret); /* always, to hide timing */
     (void)credentials_stored(broker->storage, bytes_text(name), &stored, &lsn);
     bool found = stored.of[mechanism].iterations != 0;
     if (found)

@@ -15,7 +15,7 @@
 struct broker;
 struct credentials;
 
-/* The most users with credentials in the store. */
+/* Maximum number of users with credentials in the store. */
 enum { CREDENTIALS_USERS_MAX = 10000 };
 
 /* All credentials of one user in the store. */
@@ -27,10 +27,10 @@ struct user_credentials {
 struct credentials *credentials_create(const struct broker_config *config);
 void credentials_destroy(struct credentials *credentials);
 
-/* Find the credential with which a user logs in to a listener; the store comes before the
- * configuration. If there is none, returns false and a credential that no password fits. It stays
- * the same until the broker ends, and has SCRAM_ITERATIONS_DEFAULT iterations, like a user of the
- * configuration. A client can see that a stored user exists if its credential has another number of
+/* Find the credential with which a user logs in to a listener; the store takes precedence over the
+ * configuration. If there is none, returns false and a dummy credential that matches no password.
+ * The dummy stays the same until the broker ends, and has SCRAM_ITERATIONS_DEFAULT iterations, like
+ * a configured user. So a client can detect a stored user whose credential has another number of
  * iterations. */
 bool credentials_find(const struct broker *broker, const struct listener_config *listener,
     enum sasl_mechanism mechanism, const char *name, struct scram_credential *ret);
@@ -50,7 +50,7 @@ void credentials_delete(struct write_batch *writes, struct bytes name);
 struct credential_change {
     struct bytes name;
     int mechanism;      /* Kafka's number */
-    bool deletes;       /* the fields below are not used */
+    bool deletes;       /* if set, the fields below are unused */
     int32_t iterations; /* SCRAM_ITERATIONS_MIN to SCRAM_ITERATIONS_MAX */
     struct bytes salt, salted_password;
 };

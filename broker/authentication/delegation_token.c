@@ -96,7 +96,7 @@ bool delegation_token_decode(struct bytes value, struct delegation_token *ret)
 
 /* ---- times ---- */
 
-/* Return now + after, or the largest time. */
+/* Return now + after, saturating at INT64_MAX. */
 static int64_t time_after(int64_t now, int64_t after)
 {
     return after > INT64_MAX - now ? INT64_MAX : now + after;

@@ -20,7 +20,7 @@
 #include "protocol/base/bytes.h"
 
 enum {
-    TOKEN_RENEWERS_MAX = 1000, /* of one token */
+    TOKEN_RENEWERS_MAX = 1000, /* per token */
     TOKEN_NAME_MAX = 4096,     /* bytes of a principal's type or name */
 };
 
@@ -29,7 +29,7 @@ struct token_principal {
 };
 
 struct delegation_token {
-    uint64_t secret; /* secret_number of the key with which the HMAC was made */
+    uint64_t secret; /* secret_number of the key that signed the HMAC */
     int64_t issued_ms, expires_ms;
     int64_t longest_ms; /* a renewal cannot move `expires_ms` beyond this time */
     struct token_principal owner, requester;
@@ -44,7 +44,7 @@ void token_principal_encode(struct out *to, struct token_principal principal);
 
 /* Append the value of the token's entry in the store. */
 void delegation_token_encode(struct out *to, const struct delegation_token *token);
-/* Return false if this version cannot read the value. The texts point into it. */
+/* Decode a stored value; `ret` points into it. Returns false if this version cannot read it. */
 bool delegation_token_decode(struct bytes value, struct delegation_token *ret);
 /* Cut the first renewer from `rest`, which is initially token->renewers. Returns false at the
  * end. */
@@ -62,11 +62,11 @@ static inline bool delegation_token_has_expired(const struct delegation_token *t
 {
     return token->expires_ms < now;
 }
-/* Set the times of a new token. `life_ms`: as the client wants it; <= 0: the longest time.
+/* Set the times of a new token. `life_ms`: the requested lifetime; <= 0: the maximum.
  * `life_max_ms` and `renewal_ms` are delegation.token.max.lifetime.ms and .expiry.time.ms. */
 void delegation_token_begin(struct delegation_token *token, int64_t now, int64_t life_ms,
     int64_t life_max_ms, int64_t renewal_ms);
-/* Let the token expire after this time, but not after `longest_ms`. */
+/* Set the expiry to now + after_ms, but not beyond `longest_ms`. */
 void delegation_token_set_expiry(struct delegation_token *token, int64_t now, int64_t after_ms);
 
 #endif

@@ -21,7 +21,7 @@
 enum {
     REMOVALS_MAX = 1000, /* tokens that one write batch removes */
     REMOVAL_PAUSE_MS = 1000,
-    MEMORY_SHARE = 16, /* all tokens may use this part of memory.limit */
+    MEMORY_SHARE = 16, /* tokens may use 1/16 of memory.limit */
 };
 
 struct delegation_tokens {
@@ -38,8 +38,8 @@ bool delegation_tokens_enabled(const struct delegation_tokens *tokens)
     return tokens->broker->config->token_secret_key != NULL;
 }
 
-/* Return a number that differs between secret keys. It is stored, so it is derived like a SCRAM
- * credential: finding the key from it costs as much as finding a password from a credential. */
+/* Return a fingerprint of the secret key. It is stored, so it is derived like a SCRAM credential:
+ * recovering the key from it is as hard as recovering a password. */
 static uint64_t secret_number(const char *key)
 {
     uint8_t digest[SCRAM_DIGEST_MAX];
@@ -114,7 +114,7 @@ bool delegation_tokens_find_valid(
 {
     uint64_t lsn;
     int64_t now_ms = clock_wall_ms(tokens->broker->platform->clock);
-    /* If the clock is behind the time of issue, the token may have expired. */
+    /* Refuse a token issued in the future: the clock is behind, so it may have expired. */
     return delegation_tokens_find(tokens, bytes_text(id), ret, &lsn) &&
            ret->issued_ms <= now_ms + CLOCK_FUTURE_MAX_MS &&
            !delegation_token_has_expired(ret, now_ms) && bytes_equal_text(ret->owner.type, "User");
@@ -142,7 +142,7 @@ static bool remove_expired(void *context, struct bytes key, struct bytes value, 
 {
     struct removal *removal = context;
     struct delegation_token token;
-    /* A token that has expired only by a step of the clock stays: the step may be undone. */
+    /* Keep a token that has expired only because the clock was set: it may be set back. */
     if (delegation_token_decode(value, &token) &&
         delegation_token_has_expired(&token, removal->now_ms) &&
         storage_age_ms(removal->storage, token.issued_ms) >= token.expires_ms - token.issued_ms)
@@ -162,7 +162,7 @@ static void check_expiry(struct timer *timer)
     bool more = commit->writes.put_count == REMOVALS_MAX;
     if (commit->writes.put_count == 0)
         commit_drop(commit);
-    else if (commit_run(commit)) /* such as a full write-ahead log */
+    else if (commit_run(commit)) /* fails if, say, the write-ahead log is full */
         more = true;
     if (more && pause_ms > REMOVAL_PAUSE_MS)
         pause_ms = REMOVAL_PAUSE_MS;

@@ -2,10 +2,10 @@
  * delegation_tokens.h - the delegation tokens in the store: finds them by id and by HMAC, and
  * removes those that have expired.
  *
- * A token's HMAC is its secret: a client logs in with it, and requests name the token by it. It has
- * the token's id, and a MAC of the id with delegation.token.secret.key, so it can be computed and
- * is not stored. If the key changes, tokens that were made with another key do not exist for
- * clients.
+ * A token's HMAC is its secret: a client logs in with it, and requests name the token by it. It
+ * consists of the token's id and a MAC of the id with delegation.token.secret.key, so it can be
+ * computed and is not stored. If the key changes, tokens that were made with another key do not
+ * exist for clients.
  *
  * In Kafka, a token whose owner has another type than "User" logs in as the user with the owner's
  * name. Here such a token can be created, but no client can log in with it.
@@ -33,7 +33,7 @@ void delegation_tokens_destroy(struct delegation_tokens *tokens);
 /* Return whether the configuration has a secret key. Without one there are no tokens. */
 bool delegation_tokens_enabled(const struct delegation_tokens *tokens);
 struct token_keys *delegation_tokens_keys(struct delegation_tokens *tokens);
-/* Return what the field `secret` of new tokens must be. */
+/* Return the value for the field `secret` of new tokens. */
 uint64_t delegation_tokens_secret(const struct delegation_tokens *tokens);
 /* Compute the HMAC of a token. */
 void delegation_tokens_hmac(const struct delegation_tokens *tokens, struct uuid id,

@@ -5,11 +5,11 @@
  *   create    a client for itself; for others with CREATE_TOKENS on the user
  *   renew     the owner and the renewers
  *   expire    the same
- *   describe  these and the requester; others with DESCRIBE on the token or DESCRIBE_TOKENS on its
- *             owner
+ *   describe  the same and the requester; others with DESCRIBE on the token or DESCRIBE_TOKENS on
+ *             its owner
  *
  * All are refused on connections that have no principal, and on those that have logged in with a
- * token: a stolen token would otherwise make new ones.
+ * token: otherwise a stolen token could create new ones.
  *
  * One write batch makes each change, and the response waits until it is durable. If the write-ahead
  * log is full, the request waits for space (request_park) and then starts again.
@@ -67,9 +67,9 @@ static bool may_on_user(const struct request *request, int32_t operation,
 /* The change that a request makes to a token. */
 struct token_change {
     struct uuid id;
-    struct delegation_token token; /* of CreateDelegationToken */
+    struct delegation_token token; /* for CreateDelegationToken */
     struct token_derivation *derivation;
-    /* of the other requests */
+    /* for RenewDelegationToken and ExpireDelegationToken */
     struct bytes hmac;
     int64_t period_ms;
     int16_t *ret_code;
@@ -108,7 +108,7 @@ static void change_log(const struct request *request, const char *id, bool remov
 }
 
 /* Write the token, or remove it if `token` is NULL, and finish the request when this is durable. If
- * the log is full, `again` is called later. Returns Kafka's code of an error; then the caller must
+ * the log is full, `again` is called later. Returns 0, or a Kafka error code; then the caller must
  * finish the request. */
 static int16_t change_commit(struct request *request, const struct delegation_token *token,
     void (*again)(struct request *request))
@@ -212,7 +212,7 @@ static int create_add_renewers(struct request *request, struct delegation_token 
     struct out encoded = { 0 };
     struct bytes owner = token->owner.name;
     bool good = token->owner.type.len <= TOKEN_NAME_MAX && owner.len <= TOKEN_NAME_MAX &&
-                !(owner.len && memchr(owner.data, '\0', owner.len)); /* a login would end there */
+                !(owner.len && memchr(owner.data, '\0', owner.len)); /* NUL would cut the name */
     for (int32_t i = 0; i < body->renewers_count; i++)
         good = good && body->renewers[i].principal_name.len <= TOKEN_NAME_MAX;
     if (!good || body->renewers_count > TOKEN_RENEWERS_MAX)
@@ -277,7 +277,7 @@ void handle_create_delegation_token(struct request *request)
 
 /* ---- RenewDelegationToken, ExpireDelegationToken ---- */
 
-/* Refuse a request that no token request is allowed for, or begin the change of a token. */
+/* Begin to change a token, or refuse the request if the connection may not use tokens. */
 static bool expiry_begin(struct request *request, struct bytes hmac, int64_t period_ms,
     int16_t *ret_code, int64_t *ret_expires_ms)
 {
@@ -297,7 +297,7 @@ static bool expiry_begin(struct request *request, struct bytes hmac, int64_t per
     return true;
 }
 
-/* Find the token that the request names. Returns Kafka's code of an error. */
+/* Find the token that the request names. Returns a Kafka error code, or 0. */
 static int16_t expiry_find(struct request *request, struct delegation_token *ret_token)
 {
     struct token_change *change = request->state;

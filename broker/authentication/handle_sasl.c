@@ -43,7 +43,7 @@
 #include "protocol/kafka/messages.h"
 
 enum {
-    MECHANISM_SHOWN_MAX = 40, /* characters of the name that are logged */
+    MECHANISM_SHOWN_MAX = 40, /* logged characters of a mechanism's name */
     NONCE_SIZE = 16,          /* random bytes of the server's nonce */
 };
 
@@ -141,7 +141,7 @@ void handle_sasl_handshake(struct request *request)
 
 /* ---- SaslAuthenticate ---- */
 
-/* Answer that the login has failed, after a while, and then close the connection. */
+/* Report the failed login after a delay, and then close the connection. */
 static void authenticate_fail(struct request *request, int16_t code, const char *text)
 {
     struct sasl_authenticate_response *response = request->response;
@@ -170,7 +170,7 @@ static void authenticate_refuse_message(struct request *request, enum sasl_mecha
     authenticate_refuse(request, KAFKA_ERROR_SASL_AUTHENTICATION_FAILED, text);
 }
 
-/* `left_ms`: how long the user's token is still valid; INT64_MAX: there is none. */
+/* Complete the login. `left_ms`: remaining validity of the user's token; INT64_MAX: no token. */
 static void authenticate_accept(struct request *request, const char *name, int64_t left_ms)
 {
     struct sasl_authenticate_response *response = request->response;
@@ -178,7 +178,7 @@ static void authenticate_accept(struct request *request, const char *name, int64
     enum sasl_mechanism mechanism = connection->login.exchange->mechanism;
     int64_t session_ms = connection->endpoint->listener->logins[mechanism].session_ms;
     if (left_ms != INT64_MAX && (session_ms == 0 || left_ms < session_ms))
-        session_ms = left_ms > 0 ? left_ms : 1; /* the clocks may differ; 0 would be no limit */
+        session_ms = left_ms > 0 ? left_ms : 1; /* clock skew; 0 would mean no limit */
     if (connection->login.done && strcmp(connection_principal(connection), name) != 0) {
         authenticate_refuse(request, KAFKA_ERROR_SASL_AUTHENTICATION_FAILED,
             "Authentication failed: the user cannot change when a client logs in again");
@@ -194,7 +194,7 @@ static void authenticate_accept(struct request *request, const char *name, int64
     request_finish(request);
 }
 
-/* Overwrite the token in the received bytes, because it has a password. */
+/* Overwrite the token in the receive buffer, because it contains a password. */
 static void authenticate_erase(struct request *request, struct bytes token)
 {
     if (token.len)
@@ -237,7 +237,7 @@ static int scram_begin(
     if (scram_read_first(&exchange->scram, token))
         return -EBADMSG;
     bool known = scram_find_credential(request, exchange, &credential);
-    if (exchange->scram.by_token && !known) /* ids are random, so this need not be a secret */
+    if (exchange->scram.by_token && !known) /* ids are random: no need to hide this */
         return -EACCES;
     CHECK(RAND_bytes(random, sizeof(random)) == 1);
     for (size_t i = 0; i < NONCE_SIZE; i++)

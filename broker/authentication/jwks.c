@@ -15,14 +15,14 @@ enum {
     RSA_BITS_MIN = 2048,
     RSA_BITS_MAX = 8192, /* verifying takes longer with larger keys */
     RSA_EXPONENT_BYTES_MAX = 8,
-    COORDINATE_MAX = 66, /* bytes of P-521 */
+    COORDINATE_MAX = 66, /* bytes, for P-521 */
     POINT_UNCOMPRESSED = 4,
 };
 
 const char *const jwk_label_names[JWK_LABELS] = { "kid", "x5t", "x5t#S256", "alg" };
 
 static const struct {
-    const char *name; /* also that of the group in OpenSSL */
+    const char *name; /* also OpenSSL's name of the group */
     enum jwk_type type;
     size_t size; /* bytes of a coordinate */
 } curves[] = {

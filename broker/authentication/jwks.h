@@ -13,13 +13,13 @@
 #include "protocol/base/check.h"
 
 enum {
-    JWKS_SIZE_MAX = 1 << 20, /* bytes of the text */
+    JWKS_SIZE_MAX = 1 << 20, /* size of the JSON text in bytes */
     JWKS_KEYS_MAX = 1000,
 };
 
 enum jwk_type { JWK_RSA, JWK_P256, JWK_P384, JWK_P521 };
 
-/* The members that a key and the header of a token have in common. */
+/* The JSON members that occur both in a key and in the header of a token. */
 enum jwk_label { JWK_ID, JWK_SHA1, JWK_SHA256, JWK_ALGORITHM, JWK_LABELS };
 extern const char *const jwk_label_names[JWK_LABELS];
 

@@ -12,7 +12,7 @@ enum {
     ERROR_SIZE = 300,
     HTTP_OK = 200,
     PAUSE_MIN_MS = 100, /* the shortest time between two attempts to read the keys */
-    FAILURES_MAX = 20,  /* after which the pause does not grow */
+    FAILURES_MAX = 20,  /* the backoff stops growing after this many */
 };
 
 void jwks_version_unref(struct jwks_version *version)
@@ -104,7 +104,7 @@ static void jwks_source_log(const struct jwks_source *source)
                         : "");
 }
 
-/* Take over the result of reading, and set the time of the next one. */
+/* Install the keys that were read, and schedule the next refresh. */
 static void jwks_source_update(struct jwks_source *source)
 {
     bool read = source->result.count > 0;

@@ -1,10 +1,10 @@
 /*
  * jwks_source.h - the keys that verify the tokens of one listener. They are read at the start, and
- * again at regular times, from the file or the address in the configuration.
+ * then periodically, from the configured file or URL.
  *
  * All functions run on the event loop. Reading runs on the thread pool, except at the start. If it
  * fails, the earlier keys stay in use, and it is tried again after a while. A JWKS without
- * a usable key is no such failure: its provider has withdrawn the earlier keys.
+ * a usable key does not count as a failure: its provider has withdrawn the earlier keys.
  */
 #ifndef BROKER_AUTHENTICATION_JWKS_SOURCE_H
 #define BROKER_AUTHENTICATION_JWKS_SOURCE_H
@@ -33,11 +33,11 @@ struct jwks_source {
     struct platform *platform;
     struct timer timer;
     struct work_job job;
-    bool reading; /* `job` runs, and owns the next three fields */
+    bool reading; /* `job` is running and owns the next three fields */
     bool is_jwks; /* the text was read, and `result` has its keys, if any */
     struct jwks result;
     struct out why;
-    uint32_t failures; /* since the last success */
+    uint32_t failures; /* failed attempts since the last success */
     int64_t read_ns;   /* when the last attempt ended */
     atomic_bool stopping;
 };
@@ -48,14 +48,14 @@ int jwks_source_open(struct jwks_source *source, struct platform *platform) MUST
 /* Read the keys again, because a token names an unknown one. Returns false if they were read less
  * than JWKS_UNKNOWN_MS ago. Otherwise `updated` will be called. */
 bool jwks_source_refresh(struct jwks_source *source) MUST_CHECK;
-/* Read no more, and end a transfer that runs. */
+/* Stop refreshing, and abort a running transfer. */
 void jwks_source_stop(struct jwks_source *source);
 /* Free the keys. The thread pool must have finished or dropped its jobs. Accepts a zeroed
  * struct. */
 void jwks_source_done(struct jwks_source *source);
 
 enum {
-    JWKS_TIMEOUT_MS = 10000, /* for a response by HTTP */
+    JWKS_TIMEOUT_MS = 10000, /* timeout of an HTTP request */
     JWKS_UNKNOWN_MS = 10000,
 };
 

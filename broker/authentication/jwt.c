@@ -20,9 +20,9 @@
 #include "protocol/text/c_locale.h"
 
 enum {
-    HEADER_MAX = 32 * 1024, /* characters in base64; it may have a chain of certificates */
+    HEADER_MAX = 32 * 1024, /* base64 characters; allows for a certificate chain */
     MS_PER_S = 1000,
-    DER_SIZE_MAX = 160, /* of a signature with P-521 */
+    DER_SIZE_MAX = 160, /* enough for a P-521 signature */
 };
 
 /* Times after this are refused, so that calculations with them cannot overflow. */
@@ -91,8 +91,8 @@ static void object_done(struct object *object)
     mem_free(object->text);
 }
 
-/* Return the value of a member, or NULL if it is missing or null. For a name that is there twice,
- * return an empty object, which is not valid as a name, a time or an algorithm. */
+/* Return the value of a member, or NULL if it is missing or null. For a duplicate name, return an
+ * empty object, which is not valid as a name, a time or an algorithm. */
 static const struct json_value *member(const struct json_value *object, const char *name)
 {
     static const struct json_value ambiguous = { .kind = JSON_IS_OBJECT, .size = 1 };
@@ -150,9 +150,9 @@ static int label_agrees(
     return is_text(wanted[label], key->labels[label]) ? 1 : -1;
 }
 
-/* Return the key of this type that has the id in the header; if the header has none, any id is
- * right. Among several the thumbprints decide, then the algorithm, then the order. *ret_doubtful
- * is set if the thumbprint in the header is another one. */
+/* Return the key of the algorithm's type with the id in the header; without an id, any key
+ * qualifies. Ties are broken by thumbprint, then algorithm, then order. *ret_doubtful is set if the
+ * key's thumbprint differs from the header's. */
 static EVP_PKEY *jwt_find_key(const struct jwks *keys, const struct json_value *header,
     const struct algorithm *algorithm, bool *ret_doubtful)
 {
@@ -178,7 +178,7 @@ static EVP_PKEY *jwt_find_key(const struct jwks *keys, const struct json_value *
     return best;
 }
 
-/* Convert a signature of ECDSA from its two numbers to the form of OpenSSL. Returns its length, or
+/* Convert an ECDSA signature from r || s to the DER form that OpenSSL needs. Returns its length, or
  * 0 if it has the wrong size for the curve. */
 static size_t jwt_encode_ec(struct bytes signature, const EVP_PKEY *key, uint8_t *to)
 {
@@ -244,7 +244,7 @@ static int jwt_check_signature(
 
 /* ---- claims ---- */
 
-/* Read a time in whole seconds. A missing one is `missing`. Returns false if it is not a time. */
+/* Read a time claim in whole seconds, or `missing` if it is absent. Returns false if invalid. */
 static bool jwt_read_time(
     const struct json_value *claims, const char *name, int64_t missing, int64_t *ret)
 {
@@ -324,7 +324,7 @@ static struct bytes text_trimmed(const struct json_value *text)
     return trimmed;
 }
 
-/* Return whether the scopes are texts that are not empty, and none is there twice. */
+/* Return whether the scopes are non-empty strings without duplicates. */
 static bool jwt_scopes_are_valid(const struct json_value *scopes)
 {
     if (is_kind(scopes, JSON_IS_STRING))
@@ -343,8 +343,8 @@ static bool jwt_scopes_are_valid(const struct json_value *scopes)
     return true;
 }
 
-/* Return whether a text can name a user. The name is written to the log. Different names must stay
- * different, but all halves of surrogate pairs are read as U+FFFD. */
+/* Return whether a text is a valid user name. Control characters are refused because names are
+ * logged, and U+FFFD because all lone surrogates decode to it, which would merge names. */
 static bool jwt_name_is_valid(struct bytes whole, struct bytes trimmed)
 {
     static const char replacement[] = "\xef\xbf\xbd";

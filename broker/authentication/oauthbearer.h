@@ -11,7 +11,7 @@
 #include "protocol/base/bytes.h"
 #include "protocol/base/check.h"
 
-/* What Kafka answers to a token that it refuses, whatever the reason. */
+/* Kafka's response to any token that it refuses. */
 #define OAUTHBEARER_REFUSAL "{\"status\":\"invalid_token\"}"
 
 struct oauthbearer_message {

@@ -15,7 +15,7 @@ static bool plain_cut(struct bytes *rest, struct bytes *part)
     return true;
 }
 
-/* Compare digests of the passwords, because they have the same length. */
+/* Compare the passwords by their digests, whose equal length keeps the time constant. */
 static bool plain_password_equals(struct bytes given, struct bytes password)
 {
     uint8_t given_digest[SHA256_DIGEST_LENGTH], digest[SHA256_DIGEST_LENGTH];
@@ -37,7 +37,7 @@ const struct sasl_user *plain_verify(const struct sasl_config *login, struct byt
     for (size_t i = 0; i < login->user_count; i++)
         if (bytes_equal_text(name, login->users[i].name))
             user = &login->users[i];
-    /* An unknown user needs the same work as a known one. */
+    /* Do the same work for an unknown user, so that timing does not reveal it. */
     bool equal = plain_password_equals(password, user ? bytes_text(user->password) : name);
     return user && equal && (as.len == 0 || bytes_equal(as, name)) ? user : NULL;
 }

@@ -198,7 +198,7 @@ static bool scram_read_base64(struct bytes text, uint8_t *to, size_t room, size_
     return text.len / 4 * 3 <= room && base64_read(text, to, &got) == 0 && got == len;
 }
 
-/* Return whether the proof has the client's key, and compute the server's signature. */
+/* Return whether the proof shows that the client has the key. Computes the server's signature. */
 static bool scram_proof_is_right(
     const struct scram_exchange *exchange, const uint8_t *proof, uint8_t *signature)
 {

@@ -20,11 +20,11 @@ enum {
     SCRAM_DIGEST_MAX = 64,
     SCRAM_SALT_MAX = 128,
     SCRAM_ITERATIONS_MIN = 4096,
-    SCRAM_ITERATIONS_DEFAULT = 8192, /* also in challenges for unknown users */
+    SCRAM_ITERATIONS_DEFAULT = 8192, /* also used in challenges for unknown users */
     SCRAM_ITERATIONS_MAX = 16384,
     SCRAM_NAME_MAX = 255,
     SCRAM_NONCE_MAX = 256,
-    SCRAM_MESSAGE_MAX = 4096, /* of the client's first message, which the exchange keeps */
+    SCRAM_MESSAGE_MAX = 4096, /* limit for the client's first message, which is stored */
 };
 
 struct scram_credential {
@@ -33,7 +33,7 @@ struct scram_credential {
     uint8_t stored_key[SCRAM_DIGEST_MAX], server_key[SCRAM_DIGEST_MAX];
 };
 
-/* Return whether Kafka's number of a mechanism is one of SCRAM. */
+/* Return whether Kafka's mechanism number is a SCRAM mechanism. */
 static inline bool scram_is_mechanism(int mechanism)
 {
     return mechanism == SASL_SCRAM_SHA_256 || mechanism == SASL_SCRAM_SHA_512;
@@ -61,9 +61,9 @@ struct scram_exchange {
     enum sasl_mechanism mechanism;
     char name[SCRAM_NAME_MAX + 1];
     struct out header;   /* the client's first message up to its second comma: "n,," */
-    struct out nonce;    /* of the client, then of both sides */
+    struct out nonce;    /* the client's nonce; later with the server's appended */
     size_t client_nonce; /* length of the client's part of the nonce */
-    struct out messages; /* what the two sides sign */
+    struct out messages; /* the AuthMessage, which both sides sign */
     struct scram_credential credential;
     bool known;    /* false: there is no such user, so the login will fail */
     bool by_token; /* `name` is the id of a delegation token, and its HMAC the password */

@@ -21,7 +21,7 @@ void token_keys_destroy(struct token_keys *keys);
  * later. */
 struct token_derivation *token_keys_derive(struct token_keys *keys, struct bytes hmac,
     void (*done)(void *context, const struct user_credentials *credentials), void *context);
-/* Do not call `done` of a derivation. Accepts NULL. */
+/* Cancel a derivation, so that its `done` is not called. Accepts NULL. */
 void token_derivation_cancel(struct token_derivation *derivation);
 
 #endif

@@ -13,7 +13,7 @@
 #include "broker/authentication/jwks_source.h"
 #include "protocol/base/mem.h"
 
-/* Checks that run at a time. The other threads of the pool stay free for the disk. */
+/* Limit of concurrent checks. The other threads of the pool stay free for the disk. */
 enum { RUNNING_MAX = 2 };
 
 struct token_check {
@@ -135,7 +135,7 @@ void token_check_cancel(struct token_check *check)
 
 /* ---- verifier ---- */
 
-/* Verify the tokens again that waited for the keys of this source. */
+/* Retry the checks that waited for the keys of this source. */
 static void verifier_updated(struct jwks_source *source)
 {
     struct token_verifier *verifier = source->context;

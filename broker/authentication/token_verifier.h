@@ -2,7 +2,7 @@
  * token_verifier.h - verifies the tokens of clients that log in with OAUTHBEARER.
  *
  * Verifying a signature takes up to a millisecond, so it runs on the thread pool, for a few tokens
- * at a time. If the keys of the listener lack the one that a token names, they are read again.
+ * at a time. If a token names an unknown key, the listener's keys are read again.
  */
 #ifndef BROKER_AUTHENTICATION_TOKEN_VERIFIER_H
 #define BROKER_AUTHENTICATION_TOKEN_VERIFIER_H
@@ -18,7 +18,7 @@ struct token_verifier;
  * listener has none. */
 int token_verifier_create(struct token_verifier **ret, const struct broker_config *config,
     struct platform *platform) MUST_CHECK;
-/* Read no more keys. */
+/* Stop refreshing the keys. */
 void token_verifier_stop(struct token_verifier *verifier);
 /* Free the verifier. The thread pool must have finished or dropped its jobs. Accepts NULL. */
 void token_verifier_destroy(struct token_verifier *verifier);
@@ -28,7 +28,7 @@ void token_verifier_destroy(struct token_verifier *verifier);
 struct token_check *token_verify(struct token_verifier *verifier,
     const struct listener_config *listener, struct buffer *frame, struct bytes token,
     void (*done)(void *context, const struct jwt *jwt, const char *why), void *context);
-/* Do not call `done` of a check. */
+/* Cancel a check, so that its `done` is not called. */
 void token_check_cancel(struct token_check *check);
 
 #endif

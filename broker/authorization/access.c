@@ -76,7 +76,7 @@ static void add_reason(struct out *line, const struct access_decision *decision)
     access_rule_describe(line, rule);
 }
 
-/* Return a number that differs for other clients, operations and resources. */
+/* Return a hash of the client, the operation and the resource. */
 static uint64_t event_hash(
     const struct access_client *client, int32_t operation, enum access_type type, struct bytes name)
 {
@@ -86,7 +86,7 @@ static uint64_t event_hash(
     return XXH3_64bits_withSeed(name.data, name.len, hash);
 }
 
-/* Log a decision, if there is room. `name`: null: any resource of the type. */
+/* Log a decision, unless the log is rate-limited. A null `name` means any resource of the type. */
 static void log_decision(const struct request *request, bool allowed, int32_t operation,
     enum access_type type, struct bytes name)
 {
@@ -113,7 +113,7 @@ static void log_decision(const struct request *request, bool allowed, int32_t op
     audit_end(broker, kind, &line);
 }
 
-/* Log a refusal and, with log.level=debug, also what is allowed. Returns `allowed`. */
+/* Log a denial, and with log.level=debug also a permission. Returns `allowed`. */
 static bool decided(const struct request *request, bool allowed, int32_t operation,
     enum access_type type, struct bytes name)
 {

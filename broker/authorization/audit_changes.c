@@ -3,8 +3,8 @@
  *
  *     audit: "User:ada" at 10.0.0.7:50123 created topics "orders", "payments"
  *
- * The functions read the response, which has the error code of each change. A request has one line,
- * which names as many changes as fit. It never has the value of a secret.
+ * The functions read the response, which has the error code of each change. Each request gets one
+ * line, which names as many changes as fit. Secret values are never logged.
  *
  * Changes of delegation tokens are not logged here, but by their handler
  * (handle_delegation_tokens.c).
@@ -23,7 +23,7 @@
 #include "protocol/kafka/messages.h"
 #include "protocol/text/c_locale.h"
 
-enum { LINE_MAX_BYTES = 600 }; /* a line that is longer gets no more changes */
+enum { LINE_MAX_BYTES = 600 }; /* no more changes are added beyond this length */
 
 struct change_line {
     const struct request *request;
@@ -134,8 +134,8 @@ static const char *resource_name(int8_t type)
     }
 }
 
-/* Return whether the log may show the value of a key. Only brokers have secrets, and perhaps keys
- * that this program does not know. */
+/* Return whether the log may show the value of a key. Only broker keys can be secrets; unknown
+ * broker keys are treated as such. */
 static bool is_public(int8_t type, struct bytes name)
 {
     const struct config_key *key = config_key_find(name);
@@ -353,7 +353,7 @@ static void deleted_share_offsets(struct change_line *line)
 }
 
 /* Log a client that commits offsets without being a member of the group. Administrators reset
- * offsets in this way, but some consumers always commit so: they have one line in an hour. */
+ * offsets this way, but some consumers always do it, so repeats are logged once an hour. */
 static void committed_offsets(struct change_line *line)
 {
     enum { REPEAT_MS = 3600 * 1000 };

@@ -25,7 +25,7 @@ enum {
     OPERATION_UNKNOWN = 1 << 0, /* a bit that no rule has */
 };
 
-/* Return whether the request may go on. Sets the error for its response if it may not. */
+/* Return whether the request is permitted. If not, set the error for its response. */
 static bool acls_may(
     const struct request *request, int32_t operation, int16_t *ret_code, struct bytes *ret_why)
 {
@@ -41,8 +41,7 @@ static bool acls_may(
     return false;
 }
 
-/* Return the operation that a filter selects, as in struct access_filter. No rule has an unknown
- * one. */
+/* Convert a filter's operation to that of struct access_filter. An unknown one matches no rule. */
 static int32_t filter_operation(int8_t number)
 {
     int32_t bit = access_operation_bit(number);
@@ -67,7 +66,7 @@ struct description {
     struct describe_acls_response_resource *resources;
     struct describe_acls_response_acl_description *rules;
     int32_t resource_count, rule_count;
-    struct access_rule last; /* of the current resource */
+    struct access_rule last; /* the last rule of the current resource */
     bool failed;
 };
 
@@ -193,7 +192,7 @@ static void create_attempt(struct request *request)
             }
         }
         result->error_message = bytes_text(problem ? problem : "");
-        if (!problem) /* also if the rule exists: the response waits until it is durable */
+        if (!problem) /* even if it exists, to wait until it is durable */
             stored_rules_put(&commit->writes, &rule, true);
     }
     int status = commit_run_or_park(commit, create_attempt);

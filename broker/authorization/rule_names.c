@@ -50,7 +50,7 @@ static const char *name_of(const struct name *names, int32_t value)
     return names->text ? names->text : "unknown";
 }
 
-/* Return the next letter in lower case, without characters between words; 0 at the end. */
+/* Return the next letter in lower case, skipping word separators; 0 at the end. */
 static int next_letter(const char **at)
 {
     while (**at == '-' || **at == '_' || **at == ' ')

@@ -43,7 +43,7 @@ struct grant {
     struct tree_node node;         /* in pattern->grants */
     struct tree_node by_principal; /* in rules->grants */
     struct pattern *pattern;
-    int32_t allowed, denied; /* bits of operations, without those that they include */
+    int32_t allowed, denied; /* operation bits, without implied operations */
     struct grant_key key;
     uint8_t texts[];
 };
@@ -169,7 +169,7 @@ size_t access_rules_count(const struct access_rules *rules)
     return rules->count;
 }
 
-/* Return the most memory that a rule with `text` bytes of text takes. */
+/* Return an upper bound for the memory of a rule with `text` bytes of text. */
 static size_t rule_bytes(size_t text)
 {
     return sizeof(struct pattern) + sizeof(struct grant) + STORED_COST + 2 * text;
@@ -305,23 +305,23 @@ static bool is_super_user(const struct access_rules *rules, struct bytes princip
     return false;
 }
 
-/* The sum of the rules that match a resource and a client. */
+/* The combined effect of the rules that match a resource and a client. */
 struct verdict {
-    int32_t allowed, denied; /* bits of operations, without those that they include */
+    int32_t allowed, denied; /* operation bits, without implied operations */
     bool matched;            /* a rule matches the resource, perhaps one for another client */
     /* the first grants that allow and deny one of the operations in `wanted` */
     int32_t wanted;
     const struct grant *allowed_by, *denied_by;
 };
 
-/* Return the operations whose rules allow the operation. */
+/* Return the operations that imply this one when a rule allows them. */
 static int32_t allowing(int32_t operation)
 {
     return operation | OPERATION_ALL | (operation & OPERATION_DESCRIBE ? INCLUDE_DESCRIBE : 0) |
            (operation & OPERATION_DESCRIBE_CONFIGS ? OPERATION_ALTER_CONFIGS : 0);
 }
 
-/* Return the number of the client's principals and hosts that rules may name. */
+/* Maximum number of (principal, host) pairs under which rules can name a client. */
 enum { CLIENT_KEYS = 6 };
 static size_t client_keys(const struct access_client *client, struct grant_key keys[CLIENT_KEYS])
 {
@@ -376,7 +376,7 @@ static const struct pattern *longest_prefix(
         size_t common = common_length(pattern->key.name, name);
         if (common == pattern->key.name.len)
             return pattern;
-        /* every pattern that matches sorts before this one, so it is in their common part */
+        /* any matching pattern sorts before this one, so it is a prefix of the common part */
         name.len = common;
     }
     return NULL;
@@ -426,7 +426,7 @@ int32_t access_rules_operations(const struct access_rules *rules,
     return allowed & ~verdict.denied;
 }
 
-/* Return the rule of a grant that decides: the one for exactly this operation, or else another. */
+/* Return the deciding rule of a grant: the one for exactly this operation, or else another. */
 static struct access_rule deciding_rule(
     const struct grant *grant, int32_t rules, int32_t operation, bool allows)
 {

@@ -9,7 +9,7 @@
  *   - Super users may do everything.
  *   - A rule that denies has precedence over all rules that allow.
  *   - A rule that allows READ, WRITE, DELETE or ALTER also allows DESCRIBE, and ALTER_CONFIGS
- *     includes DESCRIBE_CONFIGS. A rule that denies includes nothing else.
+ *     includes DESCRIBE_CONFIGS. A rule that denies implies nothing else.
  *   - An operation that no rule allows is denied. With `allow_everyone`, everything is allowed on a
  *     resource that matches no pattern.
  *
@@ -23,7 +23,7 @@
 
 struct access_rules;
 
-/* Kafka's numbers. Only filters may have those that are not in enum access_pattern. */
+/* Kafka's numbers. The values outside enum access_pattern are valid only in filters. */
 enum access_pattern { PATTERN_LITERAL = 3, PATTERN_PREFIXED = 4 };
 enum { PATTERN_ANY = 1, PATTERN_MATCH = 2 };
 enum { ACCESS_ANY = 1 };
@@ -34,7 +34,7 @@ enum {
     ACCESS_RULE_TEXT_MAX = 4096, /* bytes of name, principal and host of a rule together */
 };
 
-/* The reason if access_rules_room returns false. */
+/* The error text for when access_rules_room returns false. */
 #define ACCESS_RULES_FULL "There are too many access rules"
 
 struct access_rule {
@@ -46,15 +46,15 @@ struct access_rule {
     bool allows;       /* false: the rule denies */
 };
 
-/* Return NULL if the rule can be in a set, or else the reason why not. */
+/* Return why the rule is invalid, or NULL if it is valid. */
 const char *access_rule_problem(const struct access_rule *rule);
 /* Return the length of all texts of a rule. */
 size_t access_rule_text(const struct access_rule *rule);
 
 /* Selects rules, as Kafka's filters do. */
 struct access_filter {
-    int type;    /* ACCESS_ANY or an enum access_type */
-    int pattern; /* PATTERN_MATCH: the patterns that match a resource with the name */
+    int type;                           /* ACCESS_ANY or an enum access_type */
+    int pattern;                        /* PATTERN_MATCH: all patterns that match `name` */
     struct bytes name, principal, host; /* null: any */
     int32_t operation;                  /* 0: any */
     int permission;
@@ -97,8 +97,7 @@ bool access_rules_add(struct access_rules *rules, const struct access_rule *rule
 bool access_rules_remove(struct access_rules *rules, const struct access_rule *rule);
 bool access_rules_has(const struct access_rules *rules, const struct access_rule *rule);
 /* Call `each` for the rules that match the filter, until it returns false. Rules with the same
- * pattern follow each other, and their names have the same address. `each` must not change the
- * set. */
+ * pattern are adjacent, and share the same name pointer. `each` must not change the set. */
 void access_rules_match(const struct access_rules *rules, const struct access_filter *filter,
     bool (*each)(void *context, const struct access_rule *rule), void *context);
 

@@ -5,7 +5,7 @@
  *          name length u16, principal length u16, host length u16 | name, principal, host
  *   value  format u8 = 1
  *
- * The rules in force (broker->access_rules) follow the store: stored_rules_changed applies each
+ * The rules in force (broker->access_rules) mirror the store: stored_rules_changed applies each
  * change.
  */
 #ifndef BROKER_AUTHORIZATION_STORED_RULES_H
@@ -16,7 +16,7 @@
 
 struct broker_config;
 
-/* The reason if log_commit returns -EMSGSIZE. */
+/* The error text for when log_commit returns -EMSGSIZE. */
 #define STORED_RULES_TOO_MANY                                                                      \
     "These are too many access rules for one request; change fewer at a time"
 

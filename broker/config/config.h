@@ -43,12 +43,12 @@ struct config_key {
     const char *name;
     const char *default_text; /* NULL: the default is null */
     const char *doc;          /* description for --print-config and DescribeConfigs */
-    const char *topic_key;    /* the key of topics whose default this key sets, or NULL */
+    const char *topic_key;    /* the topic key whose default this key sets, or NULL */
     const char *allowed;      /* "a|b|c": the allowed texts; NULL: any */
     enum config_type type;
     enum config_effect effect;
     uint8_t store;    /* enum config_store; private to config.c */
-    uint16_t offset;  /* of the field in struct broker_config; private to config.c */
+    uint16_t offset;  /* offset of the field in struct broker_config; private to config.c */
     int64_t min, max; /* range of a numeric value */
 };
 
@@ -106,14 +106,14 @@ struct text_list {
 
 /* How the tokens of OAUTHBEARER are verified: the keys sasl.oauthbearer.* of a listener. */
 struct oauth_config {
-    char *keys_url;  /* of a JWKS: file:PATH, http://... or https://...; never NULL when enabled */
-    char *keys_path; /* with file: the path; NULL: the keys are fetched by HTTP */
+    char *keys_url;  /* JWKS URL: file:, http:// or https://; never NULL when enabled */
+    char *keys_path; /* the path of a file: URL; NULL: fetched by HTTP */
     struct text_list audiences;
     char *issuer; /* NULL: any */
     char *scope_claim, *subject_claim;
     int64_t clock_skew_s;
     int64_t refresh_ms;             /* time between two reads of the keys */
-    int64_t retry_ms, retry_max_ms; /* first and longest time until the next try after a failure */
+    int64_t retry_ms, retry_max_ms; /* initial and maximum backoff after a failure */
 };
 
 /* How clients log in to a listener with one mechanism. */
@@ -134,8 +134,8 @@ struct listener_config {
     int32_t connections_max; /* listener.name.NAME.max.connections */
     int32_t accept_rate_max; /* listener.name.NAME.max.connection.creation.rate */
     bool tls, sasl;          /* from its security protocol: SSL, SASL_PLAINTEXT or SASL_SSL */
-    struct sasl_config logins[SASL_MECHANISMS]; /* with `sasl` */
-    struct oauth_config oauth;                  /* with SASL_OAUTHBEARER */
+    struct sasl_config logins[SASL_MECHANISMS]; /* valid if `sasl` is set */
+    struct oauth_config oauth;                  /* valid if SASL_OAUTHBEARER is enabled */
 };
 
 /* Returns whether the host of a listener stands for all addresses. */
@@ -178,7 +178,7 @@ struct broker_config {
     bool in_memory;           /* log_dir is ":memory:" */
     bool clock_manual;
     int64_t clock_start_ms;    /* -1: the system's time */
-    int64_t memory_data_limit; /* bytes of the data in memory */
+    int64_t memory_data_limit; /* limit in bytes for data in memory */
     struct listener_config *listeners;
     size_t listener_count;
 
@@ -231,12 +231,12 @@ struct broker_config {
     int32_t connections_max, connections_per_ip_max;
     int32_t accept_rate_max;
     int32_t quota_window_num, quota_window_seconds;       /* samples, and the length of each */
-    int32_t mutation_window_num, mutation_window_seconds; /* of controller_mutation_rate */
+    int32_t mutation_window_num, mutation_window_seconds; /* for controller_mutation_rate */
     int64_t connections_max_idle_ms;                      /* below 0: no limit */
     int64_t connections_first_request_max_ms;             /* below 0: no limit */
     int64_t connections_login_max_ms;                     /* below 0: no limit */
     int32_t failed_login_delay_ms;
-    char *token_secret_key; /* of delegation tokens; NULL: there are none */
+    char *token_secret_key; /* signs delegation tokens; NULL: they are disabled */
     int64_t token_life_max_ms, token_renewal_ms, token_check_ms;
     struct address_limit *address_limits;
     size_t address_limit_count;
@@ -308,7 +308,7 @@ void broker_config_set_environment(
 void broker_config_set_option(
     struct broker_config *config, const char *option, struct config_report *report);
 
-/* Notes a file or directory with secrets that no key names, such as the configuration file. */
+/* Registers a file or directory with secrets that no key names, such as the configuration file. */
 void broker_config_add_secret_path(struct broker_config *config, const char *path);
 /* Calls `each` for these paths, and for the keystores and truststores of all listeners. */
 void broker_config_each_secret_path(const struct broker_config *config,
@@ -332,8 +332,8 @@ void broker_config_finish(struct broker_config *config, const struct config_mach
 const char *broker_config_value(const struct broker_config *config, const struct config_key *key,
     enum config_source *ret_source);
 
-/* Returns the path of the control socket, or NULL if there is none: data in memory have one only if
- * control.socket is set. Free it with mem_free. */
+/* Returns the path of the control socket, or NULL if there is none: a broker with data in memory
+ * has one only if control.socket is set. Free it with mem_free. */
 char *broker_config_control_socket(const struct broker_config *config);
 
 /* Returns the value of a key for one listener: listener.name.NAME.KEY if that is set, else KEY;

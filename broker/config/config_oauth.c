@@ -3,7 +3,7 @@
  *
  * Each value comes from listener.name.NAME.oauthbearer.KEY, listener.name.NAME.KEY or KEY. Kafka
  * accepts unsigned tokens if sasl.server.callback.handler.class is not set. This broker always
- * verifies signatures, so it needs a JWKS, and refuses the classes that do without.
+ * verifies signatures, so it needs a JWKS, and refuses the classes that do not use one.
  */
 #include <errno.h>
 
@@ -32,7 +32,7 @@ static int64_t oauth_number(
 {
     int64_t number;
     const char *text = oauth_value(config, listener, key).text;
-    CHECK(config_number(text, INT64_MIN, INT64_MAX, &number) == 0); /* config_value_check */
+    CHECK(config_number(text, INT64_MIN, INT64_MAX, &number) == 0); /* checked earlier */
     return number > 0 ? number : 0;
 }
 
@@ -78,7 +78,7 @@ static void oauth_set_keys(
             listener->name);
     if (!oauth->keys_path && c_strncasecmp(given.text, "http://", strlen("http://")) != 0 &&
         c_strncasecmp(given.text, "https://", strlen("https://")) != 0)
-        /* Without a scheme, config_error would not find a password. */
+        /* Hide the value: config_error cannot find a password in a URL without a scheme. */
         config_error(report, given.where, given.key, strchr(given.text, '@') ? NULL : given.text,
             "expected https://HOST/PATH, http://HOST/PATH or file:///PATH");
 }

@@ -16,7 +16,7 @@ static const char *config_effect_text(const struct config_key *key)
     return "refused";
 }
 
-/* Append KEY=VALUE without a newline. It is a comment if it is idle or a secret is left out. */
+/* Append KEY=VALUE without a newline; commented out if it is `idle` or a secret is hidden. */
 static void config_print_line(
     const struct config_key *key, const char *name, const char *value, bool idle, struct out *out)
 {

@@ -136,7 +136,7 @@ static void logins_enable(struct broker_config *config, struct listener_config *
     static const char handler[] = "sasl.server.callback.handler.class";
     static const char session[] = "connections.max.reauth.ms";
     struct sasl_config *login = &listener->logins[mechanism];
-    if (login->enabled) /* it is named twice */
+    if (login->enabled) /* listed twice */
         return;
     login->enabled = true;
     struct login_value given = config_login_value(config, listener, mechanism, session, true);

@@ -22,7 +22,7 @@
 
 enum { VALUE_FORMAT = 1, LEVELS = 2 };
 
-/* Names and values, among them those of single listeners (listener.name.NAME.ssl.KEY). */
+/* Names and values, including those of single listeners (listener.name.NAME.ssl.KEY). */
 struct named_values {
     struct config_extra *items;
     size_t count, capacity;
@@ -32,13 +32,13 @@ struct dynamic_config {
     struct storage *storage;
     struct platform *platform;
     const struct broker_config **in_force; /* the broker's pointer to its configuration */
-    const struct broker_config *given;     /* from the start of the process */
+    const struct broker_config *given;     /* the configuration at the start of the process */
     struct broker_config live;
-    struct config_extra *extras; /* those of `live` */
+    struct config_extra *extras; /* the array that live.extras points to */
     /* Values set at run time, in the order of config_keys: [0] for this broker, [1] for all
      * brokers. */
     char **texts[LEVELS];
-    struct named_values named[LEVELS]; /* the same with their names, and those of listeners */
+    struct named_values named[LEVELS]; /* the same by name, including listener keys */
     uint64_t version;
     int32_t log_level; /* set by dynamic_config_set_log_level; -1: not set */
 };
@@ -271,8 +271,8 @@ static void dynamic_config_read_level(
                 (int)key.len, (const char *)key.data);
 }
 
-/* Give `live` an array of its own with the extras from the start and, after them, the texts that
- * were set at run time. The last one of a name is in force. */
+/* Rebuild live.extras: the extras from the start, followed by the texts that were set at run time.
+ * The last entry with a name wins. */
 static void dynamic_config_list_texts(struct dynamic_config *config)
 {
     size_t count = config->given->extra_count, capacity = count + 1;

@@ -23,7 +23,7 @@ struct platform;
 struct storage;
 struct write_batch;
 
-/* The most resources of one type, such as groups, that may have a configuration. */
+/* Maximum number of resources of one type, such as groups, that may have a configuration. */
 enum { DYNAMIC_CONFIG_RESOURCES_MAX = 10000 };
 
 /* Kafka's numbers of config sources, in responses to DescribeConfigs and CreateTopics. */
@@ -53,8 +53,8 @@ void dynamic_config_destroy(struct dynamic_config *config);
 /* Return the key that a name sets at run time: a key of the broker, or ssl.* of one listener
  * (listener.name.NAME.ssl.KEY). Returns NULL for other names. */
 const struct config_key *dynamic_config_key_of(struct bytes name);
-/* Return in *ret the configuration as it would be with `list` as the values of this broker, or of
- * all brokers. Only broker_config_listener_value finds these values. Free ret->extras with
+/* Set *ret to the configuration that would result if `list` were the values of this broker, or of
+ * all brokers. Only broker_config_listener_value sees these values. Free ret->extras with
  * mem_free. */
 void dynamic_config_preview(const struct dynamic_config *config, bool all_brokers,
     const struct config_entries *list, struct broker_config *ret);

@@ -20,8 +20,7 @@ struct jaas {
     size_t count, capacity;
 };
 
-/* Read the configuration. Returns 0, or -EINVAL if it has not this form. The caller always calls
- * jaas_done. */
+/* Parse the configuration. Returns 0, or -EINVAL if it is malformed. Always call jaas_done. */
 int jaas_read(struct bytes text, struct jaas *ret) MUST_CHECK;
 /* Return the value of an option, or NULL if it is missing. The last one counts if there are
  * several. */

@@ -42,7 +42,7 @@ static size_t number_len(struct bytes text, bool *is_real)
     return len;
 }
 
-/* Copy a text with strings for its reals. Returns whether one of its own strings has a NUL. */
+/* Copy a JSON text with its reals as strings. Returns whether an original string has a NUL. */
 static bool quote_reals(struct out *out, struct bytes text, bool integers_too)
 {
     bool has_nul = false;
@@ -60,7 +60,7 @@ static bool quote_reals(struct out *out, struct bytes text, bool integers_too)
             out_bytes(out, token.data, token.len);
             out_text(out, "\"");
         } else {
-            out_text(out, " - "); /* malformed, too */
+            out_text(out, " - "); /* keeps the text malformed */
         }
         text = bytes_of(text.data + token.len, text.len - token.len);
     }
@@ -72,7 +72,7 @@ static bool is_quoted_real(const json_t *json)
     return json_string_length(json) && json_string_value(json)[0] == '\0';
 }
 
-/* Return the number in such a string, or NULL if it is too large. */
+/* Return the number in a string from quote_reals, or NULL if it is too large. */
 static json_t *real_of(const json_t *json)
 {
     return json_real(c_strtod(json_string_value(json) + 1, NULL));

@@ -121,7 +121,7 @@ struct classic_group {
     char *protocol_type, *protocol_name; /* NULL: none */
     struct classic_member *leader;       /* NULL: none */
     struct list members, pending;        /* struct classic_member; struct classic_pending_member */
-    struct tree by_id;                   /* members */
+    struct tree by_id;                   /* members by id */
     size_t member_count;
     /* In PREPARING, the end of the initial delay or the rebalance timeout. In later states, the
      * timeout for members that have not sent SyncGroup. */

@@ -115,18 +115,18 @@ struct consumer_regex {
     struct list link;
     char *regex;
     struct name_list names;
-    size_t bytes; /* memory of this struct and its texts; included in group_owner.bytes */
+    size_t bytes; /* memory, with its texts; included in group_owner.bytes */
 };
 
 struct consumer_group {
     struct group base;
     int32_t epoch, assignment_epoch;
     struct list members;
-    struct tree by_id; /* members */
+    struct tree by_id; /* members by id */
     size_t member_count;
     struct list removed_members; /* struct consumer_removed_member */
     struct list regexes;         /* struct consumer_regex */
-    uint64_t topics_version;     /* versions of the topic_view at the last refresh, added up */
+    uint64_t topics_version;     /* sum of the topic_view's versions at the last refresh */
     uint64_t topics_hash;        /* topic_list_hash of all subscribed topics */
     int64_t assigned_at;         /* time of the newest target assignment */
     /* whether a target assignment was computed since the group was created or loaded */

@@ -49,11 +49,11 @@ int group_coordinator_create(struct group_coordinator **ret_coordinator, struct 
 /* Free the coordinator and its groups. Does not answer waiting requests, so close all connections
  * first, which cancels these requests. */
 void group_coordinator_destroy(struct group_coordinator *coordinator);
-/* Match the regular expressions of members again at their next heartbeat, because the rights of
- * clients have changed. */
+/* Make members' regular expressions match the topics again at their next heartbeat. Call this when
+ * access rules have changed. */
 void group_coordinator_access_changed(struct group_coordinator *coordinator);
-/* Set the request that is being handled, or NULL after it. Meanwhile the regular expressions of
- * members match only topics that its client may describe. */
+/* Set the request that is being handled, or NULL afterwards. While it is set, regular expressions
+ * of members match only topics that its client may describe. */
 void group_coordinator_set_client(
     struct group_coordinator *coordinator, const struct request *request);
 

@@ -11,7 +11,7 @@
 #include "protocol/text/c_locale.h"
 #include "storage/storage.h"
 
-enum { LOG_LINES_MAX = 100 }; /* further offsets are lowered without a log line of their own */
+enum { LOG_LINES_MAX = 100 }; /* further offsets are lowered without being logged */
 
 struct lowering {
     struct broker *broker;

@@ -80,7 +80,7 @@ struct expiry_scan {
     bool kept;         /* at least one examined offset stays */
     bool cut;          /* the examination stopped before the last offset of the group */
     bool pending;      /* an open transaction has offsets for the group */
-    bool outdated;     /* `held` of an examined offset does not match expiry->holds */
+    bool outdated;     /* an offset's stored `held` disagrees with expiry->holds */
 };
 
 /* ---- holds ---- */
@@ -120,7 +120,7 @@ static bool held_update_row(void *context, struct bytes key, struct bytes value,
     offset.held = !offset.held;
     if (!offset.held)
         offset.commit_ms = clock_wall_ms(broker->platform->clock);
-    /* This is no new commit, so it must not supersede the offset of an open transaction. */
+    /* This is not a new commit, so it must not supersede an open transaction's offset. */
     offset.pending_lsn = committed_offset_commit_lsn(value, lsn);
     committed_offset_put(
         update->writes, place.group, &place.id.topic_id, place.id.partition, &offset);
@@ -128,7 +128,7 @@ static bool held_update_row(void *context, struct bytes key, struct bytes value,
     return update->bytes < EXPIRY_WRITE_BATCH_BYTES_MAX;
 }
 
-/* Store for each offset of a group whether it is held now. If a write fails, the next pass finds
+/* Update the stored `held` flag of each offset of a group. If a write fails, the next pass updates
  * the rest. */
 static void held_update(struct offset_expiry *expiry, const char *group)
 {

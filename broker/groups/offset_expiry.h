@@ -10,9 +10,10 @@
  * group_retention). An offset is kept as long as an open transaction has a new offset for the same
  * partition. Offsets of deleted topics are deleted in any case.
  *
- * A reader of the library is no member of its group. It holds the group's offsets instead, and they
- * do not expire meanwhile. Their rows say so, too. Their retention begins when the reader is closed
- * or, if the broker has stopped or crashed before, with the first pass that finds no such reader.
+ * A reader of the embedded library is not a member of its group. Instead it puts a hold on the
+ * group's offsets, which keeps them from expiring and is recorded in their rows. Their retention
+ * begins when the reader is closed or, if the broker has stopped or crashed before, with the first
+ * pass that finds no such reader.
  *
  * There is one difference from Apache Kafka. For a classic group whose members have left, Kafka
  * compares only the time since the group became empty, so an offset can be deleted seconds after a
@@ -31,7 +32,7 @@ enum {
     EXPIRY_WRITE_BATCH_BYTES_MAX = 192 * 1024, /* approximate size of a write batch */
     EXPIRY_PAUSE_MS = 10,                      /* pause after each piece of a pass */
     EXPIRY_RETRY_MS = 100,                     /* wait after the write-ahead log was full */
-    EXPIRY_TRANSACTIONS_PER_VISIT = 16,        /* open transactions that count like one offset */
+    EXPIRY_TRANSACTIONS_PER_VISIT = 16,        /* this many open transactions count as one visit */
 };
 
 /* Start the timer for the first pass. The broker's coordinators must outlive the returned
@@ -40,9 +41,9 @@ struct offset_expiry *offset_expiry_create(struct broker *broker);
 /* Cancel the timer and free the object. Does nothing if `expiry` is NULL. */
 void offset_expiry_destroy(struct offset_expiry *expiry);
 
-/* Keeps the offsets that a group has for some topics. The names belong to the caller. */
+/* Keeps a group's offsets for some topics from expiring. The caller owns the names. */
 struct offset_hold {
-    struct list link; /* list_remove ends the hold without a write, for a broker that stops */
+    struct list link; /* at shutdown, list_remove ends the hold without a write */
     const char *group;
     char *const *topics;
     size_t topic_count;

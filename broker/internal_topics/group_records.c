@@ -35,7 +35,7 @@ enum key_type { /* Kafka's CoordinatorRecordType */
     KEY_SHARE_STATE = 15,
     KEY_CONSUMER_REGEX = 16,
 };
-enum { GROUP_METADATA_VERSION = 3 }; /* of GroupMetadata values; all other values have version 0 */
+enum { GROUP_METADATA_VERSION = 3 }; /* all other values have version 0 */
 
 /* The only state that Kafka has for members of share groups. */
 enum { SHARE_STABLE = 0 };

@@ -13,7 +13,7 @@ struct ask_call {
     struct control_request request;
     char method[METHOD_SIZE];
     const char *body;
-    json_t *json; /* `body` */
+    json_t *json; /* parsed `body` */
     char *answer;
 };
 
@@ -68,7 +68,7 @@ int millrace_ask(
         .method = call.method, .path = space + 1, .query = "", .send = responded
     };
     int code = library_call(broker, &call.call, -1);
-    if (!code && atomic_load(&broker->ended)) /* by POST /v1/faults */
+    if (!code && atomic_load(&broker->ended)) /* ended by POST /v1/faults */
         (void)millrace_wait(broker, -1, NULL);
     if (ret)
         *ret = call.answer;
@@ -96,7 +96,7 @@ static void run_pass(struct call *base)
         return;
     }
     server_pass(server, container_of(base, struct pass_call, call)->ms);
-    library_finish(base, 0); /* returns when the time has passed and nothing is left to do */
+    library_finish(base, 0); /* returns once the time has passed and the broker is idle */
 }
 
 int millrace_pass(millrace_broker *broker, int64_t ms, millrace_error *error)

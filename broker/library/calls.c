@@ -81,7 +81,7 @@ void library_name_locked_memory(millrace_error *error)
             (unsigned long long)limit / 1024);
 }
 
-/* Return the error for a broker that does not run. Call it with the lock. */
+/* Return the error for a broker that is not running. The caller holds the lock. */
 static int state_error(const millrace_broker *broker, millrace_error *error)
 {
     bool failed = broker->state == LIBRARY_FAILED || broker->state == LIBRARY_FAILING;
@@ -114,7 +114,6 @@ struct timespec library_time_after(int64_t ms)
     return (struct timespec){ at_ns / NS_PER_S, at_ns % NS_PER_S };
 }
 
-/* Initialize a condition variable whose time limits do not depend on the system's clock. */
 void library_init_condition(pthread_cond_t *condition)
 {
     pthread_condattr_t attributes;
@@ -124,12 +123,11 @@ void library_init_condition(pthread_cond_t *condition)
     (void)pthread_condattr_destroy(&attributes);
 }
 
-/* Cause a turn of the loop. May be called in a signal handler, and after the loop has ended. */
 void library_wake(const millrace_broker *broker)
 {
     const uint64_t one = 1;
     int error = errno;
-    (void)!write(broker->wake_fd, &one, sizeof(one)); /* fails only if the descriptor is readable */
+    (void)!write(broker->wake_fd, &one, sizeof(one)); /* can fail only if already readable */
     errno = error;
 }
 
@@ -141,7 +139,7 @@ int library_call(millrace_broker *broker, struct call *call, int64_t timeout_ms)
         return library_error(call->error, MILLRACE_EARGS,
             "a callback of the broker calls it, and would wait for itself");
     struct timespec until = library_time_after(timeout_ms > 0 ? timeout_ms : 0);
-    int cancel_state; /* the loop's thread uses the stack of this one until the call ends */
+    int cancel_state; /* the loop's thread uses our stack until the call ends */
     (void)pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &cancel_state);
     call->broker = broker;
     library_init_condition(&call->finished);
@@ -209,7 +207,6 @@ static void start_call(struct call *call)
     call->run(call);
 }
 
-/* Start the calls that wait. */
 void calls_start(millrace_broker *broker)
 {
     struct list calls;
@@ -221,7 +218,6 @@ void calls_start(millrace_broker *broker)
         start_call(list_entry(node, struct call, link));
 }
 
-/* End the calls whose time is up. */
 void calls_expire(millrace_broker *broker)
 {
     list_foreach_safe (node, next, &broker->active) {
@@ -234,7 +230,6 @@ void calls_expire(millrace_broker *broker)
     }
 }
 
-/* With clock=manual: nothing is left to do. Return the finished calls, and start new ones. */
 void calls_quiet(struct quiet_waiter *waiter)
 {
     millrace_broker *broker = container_of(waiter, struct millrace_broker, quiet);
@@ -251,10 +246,9 @@ bool calls_exist(millrace_broker *broker)
     return has || !list_empty(&broker->held);
 }
 
-/* End all calls that can't go on. Those whose records are in the log end when these are durable. */
 void calls_end(millrace_broker *broker, int code)
 {
-    calls_start(broker); /* they find out that the broker stops */
+    calls_start(broker); /* these calls then fail, because the broker stops */
     list_foreach_safe (node, next, &broker->active) {
         struct call *call = list_entry(node, struct call, link);
         if (call->give_up)

@@ -127,14 +127,14 @@ static int start(millrace_broker *broker, millrace_error *error)
     if (runs)
         return 0;
     millrace_error failure = broker->failure;
-    millrace_stop(broker); /* the server runs if a module was refused */
+    millrace_stop(broker); /* the server still runs if a module was refused */
     (void)pthread_join(broker->thread, NULL);
     if (error)
         *error = failure;
     return failure.code;
 }
 
-/* Copy the options, which can be shorter or longer than this library knows. */
+/* Copy the options. The caller's struct may be shorter or longer than this library's. */
 static int read_options(const millrace_options *given, millrace_options *ret, millrace_error *error)
 {
     const uint8_t *bytes = (const uint8_t *)given;
@@ -152,7 +152,7 @@ static int read_options(const millrace_options *given, millrace_options *ret, mi
     return 0;
 }
 
-/* Copy the list, but not the modules: processors can be loaded again as long as the broker runs. */
+/* Copy the list, but not the modules. It is kept because processors can be reloaded at any time. */
 static const mr_module **copy_modules(const mr_module *const *modules)
 {
     size_t count = 0;
@@ -270,7 +270,7 @@ int millrace_close(millrace_broker *broker, millrace_error *error)
     millrace_stop(broker);
     int code = millrace_wait(broker, STUCK_MS, error);
     if (code == MILLRACE_ETIME || broker->state == LIBRARY_STUCK) {
-        (void)pthread_detach(broker->thread); /* everything that it may use stays */
+        (void)pthread_detach(broker->thread); /* leak everything that the thread may still use */
         return library_error(error, MILLRACE_ESTUCK,
             "a callback of a processor has not returned; its code and data must stay");
     }

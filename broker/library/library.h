@@ -1,14 +1,14 @@
 /*
- * library.h - what the functions of millrace/millrace.h share.
+ * library.h - internals shared by the functions of millrace/millrace.h.
  *
- * The broker runs on a thread of its own, the loop's thread. A function of the library is a call:
- * it has its data on the stack of the caller, which waits until the loop's thread has finished the
- * call.
+ * The broker runs on a thread of its own, the loop's thread. Each library function is passed to it
+ * as a struct call. The call lives on the stack of the caller, which waits until the loop's thread
+ * has finished it.
  *
  *     caller   library_call ── calls ─▶  loop's thread: call->run, later library_finish
  *              waits        ◀───────────
  *
- * With clock=manual, a call starts and ends only when nothing else is left to do at this time.
+ * With clock=manual, a call starts and ends only when the broker is otherwise idle.
  */
 #ifndef BROKER_LIBRARY_LIBRARY_H
 #define BROKER_LIBRARY_LIBRARY_H
@@ -25,10 +25,10 @@ enum library_state {
     LIBRARY_STARTING,
     LIBRARY_RUNNING,
     LIBRARY_STOPPING,
-    LIBRARY_FAILING, /* it has failed, and its threads are ending */
+    LIBRARY_FAILING, /* the broker has failed, and its threads are ending */
     LIBRARY_STOPPED, /* the loop's thread has freed the server */
-    LIBRARY_FAILED,  /* the same, after a failure */
-    LIBRARY_STUCK,   /* a callback of a processor runs, so the server stays in memory */
+    LIBRARY_FAILED,  /* like LIBRARY_STOPPED, after a failure */
+    LIBRARY_STUCK,   /* a processor's callback still runs, so the server is not freed */
 };
 
 struct call {
@@ -36,11 +36,11 @@ struct call {
     struct list waiting; /* in broker->waiting */
     /* On the loop's thread: start the call. It ends with library_finish, at once or later. */
     void (*run)(struct call *call);
-    /* On the loop's thread, after `run`: the caller does not wait any longer. Either finish the
-     * call with `code`, or, if it can't be undone, let it go on. NULL: it finishes at once. */
+    /* On the loop's thread, after `run`: stop waiting. Either finish the call with `code`, or let
+     * it continue if it can't be undone. NULL: the call always finishes at once. */
     void (*give_up)(struct call *call, int code);
     millrace_broker *broker;
-    millrace_error *error; /* of the caller; or NULL */
+    millrace_error *error; /* the caller's; may be NULL */
     int result;
     /* protected by broker->lock */
     pthread_cond_t finished;
@@ -50,39 +50,39 @@ struct call {
 };
 
 struct millrace_broker {
-    struct scope scope; /* its threads, and the memory that they allocate */
+    struct scope scope; /* the broker's threads, and the memory that they allocate */
     struct scope own;   /* the memory that millrace_open allocates */
     struct server server;
     struct broker_config config;
     struct config_report report;
-    int wake_fd;         /* an eventfd that wakes the loop's thread; it stays open until the end */
-    uv_poll_t wake_poll; /* polls it */
-    struct disk *disk;   /* the data in memory, which stay until millrace_close; or NULL */
+    int wake_fd;               /* eventfd that wakes the loop's thread; open until the end */
+    uv_poll_t wake_poll;       /* polls wake_fd */
+    struct disk *disk;         /* the in-memory disk, kept until millrace_close; or NULL */
     struct disk *snapshot;     /* replaces `disk` at the end, after POST /v1/faults */
-    const mr_module **modules; /* with NULL at the end */
+    const mr_module **modules; /* NULL-terminated */
     char *address;
-    pid_t owner; /* the process that has opened it */
+    pid_t owner; /* the process that opened the broker */
     struct log_queue log;
 
     pthread_t thread;
-    atomic_uint references; /* the program and its readers */
-    atomic_bool ended;      /* POST /v1/faults has ended it */
+    atomic_uint references; /* held by the program and by each reader */
+    atomic_bool ended;      /* POST /v1/faults has ended the broker */
     atomic_bool stop;       /* millrace_stop was called; it may run in a signal handler */
     pthread_mutex_t lock;
     pthread_cond_t changed; /* `state` has changed */
     enum library_state state;
-    struct workers *workers; /* they call the processors of the program; NULL: there are none */
-    millrace_error failure;  /* of the start, or why the broker has failed */
+    struct workers *workers; /* run the program's own processors; NULL: it has none */
+    millrace_error failure;  /* why the start or the running broker has failed */
     struct list calls;       /* struct call: not started yet */
-    struct list waiting;     /* struct call: all whose callers wait */
+    struct list waiting;     /* struct call: all calls whose callers wait */
 
     /* used by the loop's thread only */
     struct list active;        /* struct call: running */
     struct list held;          /* struct call: finished, but with clock=manual not returned yet */
-    struct quiet_waiter quiet; /* with clock=manual: for `calls` and `held` */
-    size_t modules_left;       /* requests to load a module that have not ended */
-    bool modules_asked;        /* there was a request for each new module */
-    uint32_t turn;             /* chooses the partition for records without a key */
+    struct quiet_waiter quiet; /* with clock=manual: handles `calls` and `held` when idle */
+    size_t modules_left;       /* module loads still in progress */
+    bool modules_asked;        /* loading was requested for all new modules */
+    uint32_t turn;             /* round-robin counter for records without a key */
     struct list readers;       /* struct millrace_reader: those that wait for records */
 };
 
@@ -90,40 +90,39 @@ struct millrace_broker {
 
 /* Return whether this is a forked child process. */
 bool library_is_child(const millrace_broker *broker);
-/* Initialize a condition variable whose time limits do not depend on the system's clock, and return
- * such a limit. */
+/* Initialize a condition variable on the monotonic clock; compute a deadline for it. */
 void library_init_condition(pthread_cond_t *condition);
 struct timespec library_time_after(int64_t ms);
-/* Cause a turn of the loop. May be called in a signal handler, and after the loop has ended. */
+/* Wake the event loop. May be called in a signal handler, and after the loop has ended. */
 void library_wake(const millrace_broker *broker);
-/* Run a call. Returns its result, or MILLRACE_ETIME if it does not end within the time, or the
- * state of the broker. `timeout_ms`: -1 waits as long as it takes. */
+/* Run a call on the loop's thread. Returns its result, MILLRACE_ETIME on a timeout, or an error if
+ * the broker is not running. `timeout_ms` -1: no timeout. */
 int library_call(millrace_broker *broker, struct call *call, int64_t timeout_ms);
 /* On the loop's thread: end a call. */
 void library_finish(struct call *call, int result);
 /* Fill the caller's error, if there is one, and return `code`. */
 int library_error(millrace_error *error, int code, const char *format, ...) PRINTF_LIKE(3, 4);
-/* The same for a broker that was stopped or has failed. */
+/* Like library_error, for a broker that was stopped or has failed. */
 int library_stopped(const millrace_broker *broker, millrace_error *error);
-/* Fill the caller's error for a negative errno of the machine, or a Kafka error code. */
+/* Fill the caller's error from a negative errno, or from a Kafka error code. */
 int library_system_error(millrace_error *error, int status, const char *what);
 int library_refused(millrace_error *error, int16_t kafka, const char *format, ...)
     PRINTF_LIKE(3, 4);
-/* Add to the text of an error that the limit of locked memory may be its cause, if there is one. */
+/* If locked memory is limited, append a hint that this may be the cause of the error. */
 void library_name_locked_memory(millrace_error *error);
-/* Return whether the calling thread belongs to the broker. Its callbacks must not wait for it. */
+/* Return whether this thread belongs to the broker, and so must not wait for it. */
 bool library_is_callback(millrace_broker *broker);
-/* On the loop's thread: start the calls that wait; end those whose time is up; end all that can't
- * continue, because the broker stops. A call whose records are in the log continues until they are
+/* On the loop's thread: start the queued calls; end those that have timed out; end all calls
+ * because the broker stops. A call whose records are already in the log continues until they are
  * durable. */
 void calls_start(millrace_broker *broker);
 void calls_expire(millrace_broker *broker);
 void calls_end(millrace_broker *broker, int code);
-/* The scope of the broker has failed: end all calls with broker->failure. Nothing uses the callers'
- * data any more. */
+/* End all calls with broker->failure, after the broker's scope has failed. The callers' data is no
+ * longer accessed afterwards. */
 void calls_abandon(millrace_broker *broker);
-/* With clock=manual: return whether there are calls to start or to return, and do so when nothing
- * else is left to do. */
+/* With clock=manual: calls_exist returns whether any calls are ready to start or to return, and
+ * calls_quiet handles them once the broker is idle. */
 bool calls_exist(millrace_broker *broker);
 void calls_quiet(struct quiet_waiter *waiter);
 
@@ -131,7 +130,7 @@ void calls_quiet(struct quiet_waiter *waiter);
 
 /* Run the broker. `context` is the millrace_broker. */
 void *library_run(void *context);
-/* The scope of the broker fails: log why, and wake the loop's thread. */
+/* Log why the broker's scope has failed, and wake the loop's thread. */
 void library_failing(struct scope *scope);
 
 /* ---- library.c ---- */
@@ -151,8 +150,8 @@ bool modules_are_loaded(millrace_broker *broker);
 
 /* ---- topics.c: on the loop's thread ---- */
 
-/* Return the topic. If it is missing and topics are created automatically, creates it. Returns NULL
- * with an error. `retry`: the write-ahead log is full. */
+/* Return the topic, creating it if it is missing and automatic creation is on. Returns NULL with an
+ * error; *ret_retry is then set if the write-ahead log is full. */
 const struct topic *library_topic(
     millrace_broker *broker, const char *name, millrace_error *error, bool *ret_retry);
 
@@ -163,20 +162,20 @@ void units_retry(millrace_broker *broker);
 
 /* ---- reader.c: on the loop's thread ---- */
 
-/* Take the readers away from a broker that stops. The records that they have given stay. */
+/* Detach the readers from a broker that stops. Records that they have returned stay valid. */
 void readers_detach(millrace_broker *broker);
 
-/* The same after the scope of the broker has failed. */
+/* Like readers_detach, after the broker's scope has failed. */
 void readers_abandon(millrace_broker *broker);
 
-/* Let the readers that wait look for new topics and records. */
+/* Make waiting readers check for new topics and records. */
 void library_wake_readers(millrace_broker *broker);
 /* Add the positions of the reader to a write batch. Returns 0 or a MILLRACE_E*. */
 int reader_put_positions(
     millrace_reader *reader, struct write_batch *writes, millrace_error *error);
-/* The write batch with these positions was accepted. */
+/* Record that the write batch with the reader's positions was accepted. */
 void reader_positions_kept(millrace_reader *reader);
-/* The unit with these positions has failed: the next read goes back. */
+/* Rewind the next read to the committed positions, because their commit has failed. */
 void reader_go_back(millrace_reader *reader);
 
 #endif

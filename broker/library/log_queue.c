@@ -17,7 +17,7 @@ struct line {
     char text[];
 };
 
-/* Return the next line, or NULL at the end. Call it with the lock. */
+/* Return the next line, or NULL at the end. The caller holds the lock. */
 static struct line *next_line(struct log_queue *queue)
 {
     while (list_empty(&queue->lines) && !queue->ending)

@@ -1,6 +1,6 @@
 /*
- * log_queue.h - calls the program's `log` on a thread of its own, so that a slow one, or one that
- * takes a lock of the program, does not stop the broker.
+ * log_queue.h - calls the program's `log` callback on a separate thread, so that a callback that is
+ * slow or takes a lock of the program does not block the broker.
  */
 #ifndef BROKER_LIBRARY_LOG_QUEUE_H
 #define BROKER_LIBRARY_LOG_QUEUE_H
@@ -12,7 +12,7 @@
 #include "protocol/base/list.h"
 
 enum {
-    LOG_QUEUE_MAX = 1000, /* lines that wait; later ones are lost, and counted */
+    LOG_QUEUE_MAX = 1000, /* queued lines; further ones are dropped and counted */
     LOG_FAILURE_MAX = 255,
 };
 
@@ -24,7 +24,7 @@ struct log_queue {
     pthread_cond_t filled;
     struct list lines; /* protected by `lock`, like the fields below */
     size_t count, lost;
-    struct line *reserve; /* for the line that says why the broker has failed; NULL: used */
+    struct line *reserve; /* preallocated for the failure message; NULL once used */
     bool ending;
 };
 
@@ -35,7 +35,7 @@ void log_queue_add(struct log_queue *queue, int level, const char *text);
 /* Add a line without allocating memory. Works once. Cuts the text after
  * LOG_FAILURE_MAX bytes. */
 void log_queue_add_failure(struct log_queue *queue, int level, const char *text);
-/* Pass on the lines that wait, and end the thread. */
+/* Flush the queued lines, and end the thread. */
 void log_queue_done(struct log_queue *queue);
 
 #endif

@@ -26,7 +26,7 @@ static void begin_stop(millrace_broker *broker)
 {
     if (broker->server.stopping)
         return;
-    readers_detach(broker); /* first: in the next state, the program can free its readers */
+    readers_detach(broker); /* first: after the state change the program may free its readers */
     set_state(broker, broker->server.failed ? LIBRARY_FAILING : LIBRARY_STOPPING);
     server_stop(&broker->server);
     calls_end(broker, broker->server.failed ? MILLRACE_EFAILED : MILLRACE_ECLOSED);
@@ -74,8 +74,8 @@ static void on_failure(void *context, int status, const char *what)
     library_wake(broker);
 }
 
-/* End as by kill -9 or by a power cut: what a restart would find is copied before anything else is
- * written. */
+/* Simulate a kill -9 or a power cut: snapshot the disk, as a restart would find it, before anything
+ * else is written. */
 static void on_end(void *context, bool power)
 {
     millrace_broker *broker = context;
@@ -172,7 +172,7 @@ static void serve(void *context)
                                        : LIBRARY_STOPPED);
 }
 
-/* ---- failing alone --------------------------------------------------------------------------- */
+/* ---- failure without ending the process ------------------------------------------------------ */
 
 void library_failing(struct scope *scope)
 {
@@ -183,8 +183,8 @@ void library_failing(struct scope *scope)
     library_wake(broker);
 }
 
-/* The scope has failed, and the loop's thread has left the server. End the calls, then the threads,
- * then give everything back to the process, except what the program or its readers still use. */
+/* Clean up after the scope has failed and the loop's thread has left the server. End the calls,
+ * then the threads, then free everything that the program and its readers no longer use. */
 static void fail_alone(millrace_broker *broker)
 {
     bool starting = broker->state == LIBRARY_STARTING && broker->scope.out_of_memory;

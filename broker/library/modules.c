@@ -1,8 +1,8 @@
 /*
  * Loads the modules of the program. See library.h.
  *
- * A module that was loaded when the broker stopped is loaded again with the others. So only new
- * modules need a request.
+ * A module that was loaded when the broker last stopped is reloaded automatically. So only new
+ * modules need a load request.
  */
 #include <string.h>
 

@@ -1,4 +1,4 @@
-/* Finds the program that runs processors from files in processes of their own. See library.h. */
+/* Finds the `millrace` executable, which runs plugins in worker processes. See library.h. */
 #include <dlfcn.h>
 #include <stdlib.h>
 #include <string.h>
@@ -7,7 +7,7 @@
 #include "broker/library/library.h"
 #include "protocol/base/mem.h"
 
-/* Return DIRECTORY/SUFFIX if it is a program that can run; or NULL. */
+/* Return DIRECTORY/SUFFIX if it is executable, or NULL. */
 static char *program_in(const char *directory, size_t len, const char *suffix)
 {
     char *path = mem_printf("%.*s/%s", (int)len, directory, suffix);

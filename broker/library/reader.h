@@ -1,7 +1,7 @@
 /*
  * reader.h - reads topics for the program.
  *
- * A reader has a part for each partition. The loop's thread reads record batches into chunks, and
+ * A reader has a struct part per partition. The loop's thread reads record batches into chunks, and
  * the thread that calls millrace_read decodes them (task/input_reader.h). The two never use a
  * reader at the same time: the loop's thread touches the chunks only during a call. What arrives
  * between two calls waits in part.arrived.
@@ -24,8 +24,8 @@ struct part {
     int32_t partition;
     struct input_reader records;
     int64_t given;     /* the offset after the last record that millrace_read has returned */
-    int64_t committed; /* where the group begins the next time */
-    bool unstored;     /* without a stored position, the group would begin elsewhere */
+    int64_t committed; /* the group's committed offset */
+    bool unstored;     /* must be committed even if `given` has not moved */
     int64_t next;      /* where the next read of the log starts */
     /* used by the loop's thread only */
     struct log_read read;
@@ -42,7 +42,7 @@ struct millrace_reader {
     char *group;             /* NULL: none */
     struct offset_hold hold; /* keeps the positions of the group from expiring */
     bool latest, uncommitted, go_back;
-    bool opened; /* it has the partitions that existed when it was opened */
+    bool opened; /* the initial partitions have been added */
     size_t records_max, bytes_max;
     struct part **parts;                     /* the pointers stay valid when parts are added */
     size_t part_count, part_capacity, first; /* `first` is the part that is read first */
@@ -57,25 +57,25 @@ struct millrace_reader {
 struct read_call {
     struct call call;
     millrace_reader *reader;
-    bool at_once; /* wait only until stored records are read, not for later ones */
+    bool at_once; /* wait for stored records only, not for new ones */
 };
 
 /* ---- reader_records.c: on the thread of the program ---- */
 
-/* Decode what the chunks have. Returns the number of records, or an error. */
+/* Decode the records in the chunks. Returns their number, or an error. */
 int reader_decode(millrace_reader *reader, millrace_error *error);
 /* Release the records of the last millrace_read. */
 void reader_release(millrace_reader *reader);
 
 /* ---- reader_log.c: on the loop's thread ---- */
 
-/* Read, and end the waiting call if there are records. */
+/* Read from the logs, and finish the waiting call if there are records. */
 void reader_fill(millrace_reader *reader);
 /* Add the partitions that the reader does not have yet. */
 void reader_add_parts(millrace_reader *reader);
-/* Read again from where the group begins. */
+/* Rewind the reader to the group's committed positions. */
 void reader_seek(millrace_reader *reader);
-/* Take the reader away from the broker. Its records stay. */
+/* Detach the reader from the broker. Its records stay valid. */
 void reader_detach(millrace_reader *reader);
 
 #endif

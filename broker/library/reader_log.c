@@ -14,8 +14,8 @@ static int64_t part_end(const struct part *part)
     return part->reader->uncommitted ? part->log->high_watermark : part->log->last_stable_offset;
 }
 
-/* Drop a chunk whose first records were deleted after its read had begun: the information which of
- * their transactions were aborted is deleted, too. */
+/* Drop a chunk whose first records were deleted after its read began, because the list of their
+ * aborted transactions is deleted too. */
 static void drop_deleted(struct part *part)
 {
     if (!part->arrived || (part->log && part->next >= part->log->start_offset))
@@ -144,8 +144,8 @@ static bool has_part(const millrace_reader *reader, const struct uuid *topic, in
     return false;
 }
 
-/* Let a new part begin at the stored position, or as auto.offset.reset says. All records of a
- * partition that is younger than the reader are new to it, also with `latest`. */
+/* Set the start of a new part: the committed offset, or else by auto.offset.reset. A partition that
+ * was created after the reader is read from its beginning, even with `latest`. */
 static void begin_part(struct part *part)
 {
     const millrace_reader *reader = part->reader;
@@ -180,7 +180,6 @@ static void add_part(millrace_reader *reader, uint16_t input, struct log *log)
     reader->parts[reader->part_count++] = part;
 }
 
-/* Add the partitions that the reader does not have yet. */
 void reader_add_parts(millrace_reader *reader)
 {
     const struct storage *storage = reader->broker->server.broker->storage;
@@ -194,7 +193,7 @@ void reader_add_parts(millrace_reader *reader)
     }
 }
 
-/* Return whether reader_add_parts would add one. New partitions are the last ones of a topic. */
+/* Return whether reader_add_parts would add a part. Checking each topic's last one is enough. */
 static bool lacks_parts(const millrace_reader *reader)
 {
     const struct storage *storage = reader->broker->server.broker->storage;
@@ -223,7 +222,6 @@ void library_wake_readers(millrace_broker *broker)
     }
 }
 
-/* Read again from where the group begins. */
 void reader_seek(millrace_reader *reader)
 {
     reader->go_back = false;
@@ -296,7 +294,7 @@ void reader_detach(millrace_reader *reader)
     }
     list_remove(&reader->link);
     list_remove(&reader->hold.link);
-    (void)eventfd_write(reader->fd, 1); /* the program shall find out that the broker has stopped */
+    (void)eventfd_write(reader->fd, 1); /* wake the program, so that it notices the stop */
 }
 
 void readers_detach(millrace_broker *broker)

@@ -21,7 +21,8 @@ static const mr_extra *decode_headers(struct arena *arena, const struct record_v
     return extra;
 }
 
-/* Decode records of one partition. Returns how many there are now, or -EBADMSG. */
+/* Append the records of one partition to the `count` decoded ones. Returns the total, or
+ * -EBADMSG. */
 static int decode_part(millrace_reader *reader, struct part *part, int count)
 {
     bool in_use = false;
@@ -49,7 +50,6 @@ static int decode_part(millrace_reader *reader, struct part *part, int count)
     return count;
 }
 
-/* Decode what the chunks have. Returns the number of records, or an error. */
 int reader_decode(millrace_reader *reader, millrace_error *error)
 {
     int count = 0;
@@ -63,7 +63,6 @@ int reader_decode(millrace_reader *reader, millrace_error *error)
     return count;
 }
 
-/* Release the records of the last millrace_read. */
 void reader_release(millrace_reader *reader)
 {
     for (size_t i = 0; i < reader->part_count; i++) {

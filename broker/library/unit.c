@@ -27,13 +27,13 @@ struct unit_call {
     millrace_unit unit;
     struct unit_batch *batch;
     bool waits_for_space;
-    struct storage_waiter durable; /* of a unit without content, which waits for those before it */
+    struct storage_waiter durable; /* an empty unit waits here for the earlier ones */
 };
 
-/* What storage uses until the write batch is done. It outlives a call with MILLRACE_EARLY. */
+/* The memory that storage uses until the write batch is done; outlives a MILLRACE_EARLY call. */
 struct unit_batch {
     struct write_batch writes;
-    struct unit_call *call; /* NULL: it does not wait */
+    struct unit_call *call; /* NULL: no call waits for the write batch */
     struct out bytes;       /* the record batches */
 };
 
@@ -46,7 +46,7 @@ struct encoding {
     size_t topic_count;
     struct part *parts;
     size_t part_count, part_capacity;
-    struct out headers; /* of one record, encoded */
+    struct out headers; /* the encoded headers of one record */
     struct compressor compressor;
     bool retry;
 };
@@ -110,8 +110,8 @@ static struct part *add_part(
     return part;
 }
 
-/* Return the part that takes the record: the last one of the partition, or another one if its
- * record batch would be larger than max.message.bytes. */
+/* Return the part to which to add the record: the partition's last one, or a new one if its record
+ * batch would exceed max.message.bytes. */
 static struct part *find_part(
     struct encoding *encoding, size_t index, int32_t partition, const struct record_view *record)
 {
@@ -188,7 +188,7 @@ static int add_record(struct encoding *encoding, const mr_out *record, int64_t n
     return 0;
 }
 
-/* Copy a record, whose struct can be shorter or longer than this library knows. */
+/* Copy a record. The caller's struct may be shorter or longer than this library's. */
 static int read_record(const mr_out *given, size_t size, mr_out *ret, millrace_error *error)
 {
     const uint8_t *bytes = (const uint8_t *)given;

@@ -23,7 +23,7 @@
 
 enum match_type { MATCH_EXACT, MATCH_DEFAULT, MATCH_ANY };
 
-/* What the names of an entity must be, by enum quota_type. */
+/* The conditions on the names of an entity, indexed by enum quota_type. */
 struct quota_filter {
     struct filter_part {
         bool present;
@@ -33,8 +33,7 @@ struct quota_filter {
     bool strict; /* the entity may not have other names */
 };
 
-/* Add a component of the request to the filter. Returns a Kafka error code, and sets the message.
- * */
+/* Add a component of the request to the filter. Returns a Kafka error code, and sets *ret_why. */
 static int16_t filter_add(struct quota_filter *filter,
     const struct describe_client_quotas_request_component_data *component, const char **ret_why)
 {
@@ -170,7 +169,7 @@ void handle_describe_client_quotas(struct request *request)
 struct quota_change {
     const struct alter_client_quotas_request_entry_data *entry;
     struct quota_entity entity;
-    struct bytes key; /* of the store; null: the entity is invalid */
+    struct bytes key; /* key in the store; null: the entity is invalid */
     bool repeated;    /* the request names the entity again */
     bool exists;      /* the store has the entity */
     struct quota_limits before, after;
@@ -318,7 +317,7 @@ static bool alter_add_row(struct request *request,
     return true;
 }
 
-/* Name a valid entity in its row. If the request repeats a type, the last name counts. */
+/* Write the names of a valid entity into its row. If a type is repeated, the last name counts. */
 static void alter_name_row(
     struct alter_client_quotas_response_entry_data *row, const struct quota_entity *entity)
 {

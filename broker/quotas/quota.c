@@ -10,7 +10,7 @@
 
 enum { VALUE_FORMAT = 1, NAME_ABSENT = 0, NAME_DEFAULT = 1, NAME_GIVEN = 2 };
 
-/* Kafka stores a whole number if the value differs from one by less than this. */
+/* Kafka rounds a value that is within this distance of a whole number. */
 static const double whole_tolerance = 1e-6;
 
 static const struct {
@@ -99,7 +99,7 @@ const char *quota_limit_fault(const struct quota_entity *entity, enum quota_kind
 {
     if (kinds[kind].of_address != entity->names[QUOTA_IP].present)
         return "The entity can't have this quota";
-    if (!(value > 0)) /* also NaN */
+    if (!(value > 0)) /* also catches NaN */
         return "A quota must be greater than 0";
     if (kinds[kind].max == 0)
         return NULL;

@@ -62,27 +62,27 @@ const char *quota_type_name(enum quota_type type);
 bool quota_kind_find(struct bytes name, enum quota_kind *ret);
 bool quota_type_find(struct bytes name, enum quota_type *ret);
 
-/* Return why entities of this form do not exist, as a static text, or NULL. */
+/* Return why the entity is invalid, or NULL. */
 const char *quota_entity_fault(const struct quota_entity *entity);
 /* Return why the entity can't have this limit, as a static text, or NULL. */
 const char *quota_limit_fault(
     const struct quota_entity *entity, enum quota_kind kind, double value);
-/* Write an address in the form that the store contains: of the forms of an IPv6 address, only one.
- * Returns false if `name` is not a numeric address. */
+/* Write an address in the canonical form that the store uses (an IPv6 address has several
+ * spellings). Returns false if `name` is not a numeric address. */
 bool quota_address_text(struct bytes name, char text[static QUOTA_ADDRESS_TEXT_MAX]);
 
 /* Append the key or the value of the entry in the store. */
 void quota_key_encode(const struct quota_entity *entity, struct out *out);
 void quota_value_encode(const struct quota_limits *limits, struct out *out);
-/* Return false if this version cannot read the entry. The names point into `key`. */
+/* Decode an entry; the names point into `key`. Return false if this version cannot read it. */
 bool quota_key_decode(struct bytes key, struct quota_entity *ret);
 bool quota_value_decode(struct bytes value, struct quota_limits *ret);
 
 /* A limit that applies to a client. */
 struct quota_match {
     double limit; /* 0: the client has no limit */
-    /* Clients share the rate if they have the same user and client id. A name that is not part of
-     * the entity does not count. */
+    /* Whether usage is measured per user and per client id. Clients share one rate if they agree in
+     * these names. */
     bool by_user, by_client_id;
 };
 /* Find the limit of a client, in Kafka's order: the most specific entity with a limit of this kind

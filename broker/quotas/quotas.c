@@ -11,7 +11,7 @@
 
 /* ---- the quotas in the store ---- */
 
-/* Return the bit of quotas->forms for entities with the same types of names. */
+/* Return the bit in quotas->forms that says which names are absent, default or given. */
 static uint32_t form_of(const struct quota_entity *entity)
 {
     unsigned form = 0;
@@ -95,7 +95,7 @@ static int64_t use(const struct request *request, enum quota_kind kind, double v
     struct usage *usage = find_usage(request, table, kind, &match, now);
     rate_add(usage->rate, &table->window, value, now);
     int64_t excess = rate_excess_ms(usage->rate, &table->window, match.limit, now);
-    /* As in Kafka, a client waits at most one sample for its use of time. */
+    /* As in Kafka, the request quota throttles a client for at most one sample. */
     if (kind == QUOTA_REQUEST && excess > table->window.sample_ms)
         excess = table->window.sample_ms;
     usage->throttled_ms += excess;
@@ -137,8 +137,8 @@ static void charge(struct request *request)
     const struct produce_request *produce = request->api->key == API_PRODUCE ? request->body : NULL;
     if (produce)
         raise_throttle(request, use(request, QUOTA_PRODUCE, (double)request->frame_size));
-    /* quotas_allow_fetch has counted the time of a Fetch. As in Kafka, that of a Produce without a
-     * response does not count. */
+    /* quotas_allow_fetch has already counted the time of a Fetch. As in Kafka, the time of a
+     * Produce with acks=0 does not count. */
     if (request->api->key != API_FETCH && !(produce && produce->acks == 0))
         raise_throttle(request, use_time(request));
     if (request->throttle_ms == 0)

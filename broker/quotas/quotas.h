@@ -1,5 +1,5 @@
 /*
- * quotas.h - limits what clients may use, by the quotas in the store.
+ * quotas.h - throttles clients according to the quotas in the store.
  *
  * A client over a quota gets its response at once, with a throttle time, and then its connection is
  * not read for that time (connection_throttle). request_finish and request_drop call
@@ -21,16 +21,16 @@ struct broker;
 struct request;
 
 struct quotas {
-    /* The forms of the entities that have a limit of each kind, as bits; 0: none has. Most lookups
-     * in the store can be left out. */
+    /* For each kind, a bit mask of the entity forms (see form_of) that have a limit; 0: none. It
+     * saves most lookups in the store. */
     uint32_t forms[QUOTA_KINDS];
     struct usage_table clients;
-    struct usage_table mutations; /* controller.quota.window.* is the window */
+    struct usage_table mutations; /* measured over controller.quota.window.* */
 };
 
 struct quotas *quotas_create(struct broker *broker);
 void quotas_destroy(struct quotas *quotas);
-/* Use the quotas that are in the store now. Call this after each change. */
+/* Reload the quotas from the store. Call this after each change. */
 void quotas_changed(struct broker *broker);
 
 /* Return how many bytes of records a Fetch may return, so that the client is not over its quota for
@@ -48,7 +48,7 @@ void quotas_count_fetch(struct request *request, size_t bytes);
  * quota and the version of the request has the error THROTTLING_QUOTA_EXCEEDED: then refuse the
  * change. Clients of older versions are only throttled. */
 bool quotas_allow_mutation(struct request *request, int32_t partitions);
-/* Take back what the request has counted, because it starts again. */
+/* Refund the mutations that the request has counted, because it starts again. */
 void quotas_restart_mutations(struct request *request);
 
 /* Count a new connection. Returns 0, or for how many milliseconds the connection must be held

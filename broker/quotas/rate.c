@@ -7,7 +7,7 @@
 
 static const double ms_per_second = 1000;
 
-/* Return a number of milliseconds as an integer, also if it is too large for one. */
+/* Round milliseconds to an integer, saturating at INT32_MAX. */
 static int64_t whole_ms(double ms)
 {
     static const double max = (double)INT32_MAX;

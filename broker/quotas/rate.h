@@ -3,8 +3,8 @@
  * throttled for the same times.
  *
  * The window has `samples` samples. A sample begins with the first value after the end of the one
- * before, and collects values for sample_ms. The rate is the sum of all samples by the time since
- * the start of the oldest one; a window that has just begun counts as complete but for its newest
+ * before, and collects values for sample_ms. The rate is the sum of all samples divided by the time
+ * since the oldest one began; a window that has just begun counts as complete except for its newest
  * sample. So rates cover (samples - 1) to `samples` times sample_ms.
  *
  * Nothing here reads a clock or allocates memory.
@@ -40,8 +40,8 @@ size_t rate_size(const struct rate_window *window);
 void rate_add(struct rate *rate, const struct rate_window *window, double value, int64_t now_ms);
 /* Return the rate per second. */
 double rate_per_second(struct rate *rate, const struct rate_window *window, int64_t now_ms);
-/* Return for how many milliseconds there must be no further value, so that the rate falls to the
- * limit; 0: the rate is within the limit. */
+/* Return how many milliseconds without further values it takes until the rate falls to the limit;
+ * 0: the rate is within the limit. */
 int64_t rate_excess_ms(
     struct rate *rate, const struct rate_window *window, double limit, int64_t now_ms);
 
@@ -52,7 +52,7 @@ struct bucket {
     int64_t filled_ms;
     bool used; /* false: the bucket is full */
 };
-/* Add the tokens of the time that has passed. */
+/* Add the tokens for the elapsed time. */
 void bucket_fill(
     struct bucket *bucket, const struct rate_window *window, double limit, int64_t now_ms);
 /* Return the milliseconds until the bucket has no debt. */

@@ -55,7 +55,7 @@ static void usage_make_room(struct usage_table *table, size_t size, int64_t now_
     }
 }
 
-/* The row, its rate and the two names are one piece of memory. */
+/* Create a row. The row, its rate and the two names are one allocation. */
 static struct usage *usage_create(
     struct usage_table *table, const struct usage_key *key, int64_t now_ms)
 {

@@ -1,5 +1,5 @@
 /*
- * usage.h - how much each client uses of its quotas: a table of rates, with a limit of its memory.
+ * usage.h - how much each client uses of its quotas: a table of rates with a memory limit.
  *
  * A row exists for each kind of quota and each user and client id (or address) that has a limit of
  * that kind. A row that was not used for USAGE_IDLE_MS is removed. If the table needs more than
@@ -23,7 +23,7 @@ struct usage {
     struct tree_node node;
     struct list link; /* in table->by_use */
     enum quota_kind kind;
-    struct bytes first, second; /* user and client id, or address and nothing; empty: shared */
+    struct bytes first, second; /* user and client id, or only an address; empty: shared */
     int64_t used_ms;
     int64_t throttled_ms; /* sum of the times for which clients were throttled */
     struct bucket bucket; /* for QUOTA_MUTATION */

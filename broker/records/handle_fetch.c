@@ -116,7 +116,7 @@ struct fetch {
     size_t limit, total, reserved; /* bytes: maximum, read, reserved for reads from disk */
     size_t reading;                /* number of running reads from disk */
     size_t misses;                 /* reads whose batch did not fit into the rest of the limit */
-    uint64_t deletion_lsn;         /* storage_deletion_lsn at its start */
+    uint64_t deletion_lsn;         /* storage_deletion_lsn when the round began */
     bool has_batch;                /* a finished or running read returns at least one batch */
     bool respond_now;              /* a row has an error or a diverging epoch */
     bool short_of_memory;          /* response memory was too low to read as much as allowed */
@@ -229,7 +229,7 @@ static bool fetch_same_topic(const struct fetch_partition *a, const struct fetch
 }
 
 /* Returns whether the client may read the topic of a partition. `topic`: NULL if it does not exist.
- * An id that no topic has needs no right, because the response then contains no name. */
+ * An unknown topic id needs no permission, because the response then contains no name. */
 static bool fetch_may_read(const struct request *request, const struct fetch_partition *partition,
     const struct topic *topic)
 {

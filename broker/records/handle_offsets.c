@@ -185,7 +185,7 @@ static void list_offsets_continue(struct list_offsets *progress)
         request_finish(progress->request);
 }
 
-/* Returns whether the client may know the topic; if not, sets the error in its rows. */
+/* Returns whether the client may describe the topic; if not, sets the error in its rows. */
 static bool list_offsets_may_describe(
     const struct request *request, struct list_offsets_response_topic_response *topic)
 {

@@ -68,7 +68,6 @@ enum {
     WRITE_BATCH_OVERHEAD = 1024,
 };
 
-/* A partition of the request. */
 /* One partition of the request, with its record batch. */
 struct produce_part {
     struct preparation *preparation; /* the partition's batch; NULL: `row` is final */
@@ -91,7 +90,7 @@ struct produce {
     struct buffer *frame;    /* the received bytes; the batches point into them */
     enum produce_state state;
     struct validation_job job;
-    struct list commits; /* struct commit, link `mine`: write batches that are not durable yet */
+    struct list commits; /* struct commit, linked by `mine`: write batches not durable yet */
     struct large_batch large;
     struct produce_part *large_part; /* the part whose batch is in `large` */
     size_t part_count, next;         /* parts before `next` are in a write batch or have an error */
@@ -135,7 +134,7 @@ static void produce_fail_row(
     row->error_message = message;
 }
 
-/* Returns the message for an error of the storage: a text if its code does not name the cause. */
+/* Returns the message for a storage error; null if the error code already names the cause. */
 static struct bytes produce_message_of(const struct request *request, int status)
 {
     return status == -ENOSPC ? bytes_text(storage_error_text(request->broker->storage, status))
@@ -226,7 +225,7 @@ static struct bytes produce_record_error_text(struct request *request,
 {
     const struct topic *topic = storage_topic_by_id(request->broker->storage, &part->topic_id);
     switch (error->fault) {
-    case RECORD_NO_KEY: /* Kafka's text, for which users search */
+    case RECORD_NO_KEY: /* the same text as Kafka's, because users search for it */
         return response_text(request,
             "Compacted topic cannot accept message without key in topic partition %s-%d.",
             topic ? topic->name : "", part->row->index);

@@ -5,9 +5,8 @@
  * refusal with the error code of Kafka's handler. Without an authorizer every client may perform
  * all operations.
  *
- * Refusals are logged (client_log.h). A check whose refusal is no event must use a function with
- * "quietly" in its name: the filter of a list, or a check before another one that may allow the
- * request.
+ * Refusals are logged (client_log.h). Where a refusal is routine, use a function with "quietly" in
+ * its name: to filter a list, or before another check that may still allow the request.
  */
 #ifndef BROKER_REQUEST_ACCESS_H
 #define BROKER_REQUEST_ACCESS_H
@@ -38,7 +37,7 @@ bool request_may(
     const struct request *request, int32_t operation, enum access_type type, struct bytes name);
 /* Return whether the client may perform an operation on the cluster. */
 bool request_may_on_cluster(const struct request *request, int32_t operation);
-/* The same, without a line in the log. */
+/* Like the two functions above, but without logging. */
 bool request_may_quietly(
     const struct request *request, int32_t operation, enum access_type type, struct bytes name);
 bool request_may_on_cluster_quietly(const struct request *request, int32_t operation);

@@ -52,13 +52,13 @@ struct broker {
     const struct broker_config *config; /* the current values (dynamic_config.h) */
     struct dynamic_config *dynamic_config;
     struct storage *storage;
-    struct token_verifier *tokens; /* of clients that log in with OAUTHBEARER */
+    struct token_verifier *tokens; /* verifies the tokens of OAUTHBEARER logins */
     struct credentials *credentials;
     struct delegation_tokens *delegation_tokens;
     struct access_rules *access_rules; /* NULL: no authorizer, every client may do everything */
     struct quotas *quotas;
-    /* Count a request that ends against the quotas of its client, and throttle its connection if
-     * the client is over a quota. NULL: no client has a quota. quotas/quotas.c sets it. */
+    /* Charge a finished request to the quotas of its client, and throttle its connection if the
+     * client is over a quota. NULL: no client has a quota. quotas/quotas.c sets it. */
     void (*charge)(struct request *request);
     struct group_coordinator *groups;
     struct offset_expiry *offset_expiry;
@@ -82,7 +82,7 @@ struct broker {
     struct list memory_waiters;   /* struct connection: waiting for memory (memory.h) */
     struct list response_waiters; /* struct response_waiter: waiting for memory (memory.h) */
     struct list parked;           /* struct request: waiting for space in the write-ahead log */
-    /* While quotas exist: the request whose handler runs, and since when; else NULL. */
+    /* While quotas exist: the request whose handler is running and its start time; else NULL. */
     struct request *handled;
     int64_t handled_ns;
     bool space; /* the write-ahead log has space again: resume `parked` */

@@ -1,5 +1,5 @@
 /*
- * client_log.h - lines about single clients in the log, at most a few per second.
+ * client_log.h - log lines about single clients, limited to a few per second.
  *
  * Each kind of line has a limit of its own, so that many lines of one kind do not hide the others.
  * Lines above the limit are only counted.
@@ -23,17 +23,17 @@ enum client_log_kind {
     CLIENT_LOG_WARNING,
     CLIENT_LOG_LOGIN,
     CLIENT_LOG_REFUSED, /* operations that access rules refuse */
-    CLIENT_LOG_ALLOWED, /* operations that they allow; only with log.level=debug */
+    CLIENT_LOG_ALLOWED, /* operations that access rules allow; only with log.level=debug */
     CLIENT_LOG_CHANGE,  /* administrative changes */
     CLIENT_LOG_KINDS,
 };
 
 enum {
-    CLIENT_LOG_EVENTS = 256,          /* that audit_has_room_for remembers */
+    CLIENT_LOG_EVENTS = 256,          /* events that audit_has_room_for remembers */
     CLIENT_LOG_REPEAT_MS = 60 * 1000, /* equal refusals are logged once in this time */
 };
 
-/* A part of struct broker. */
+/* The state of the rate limits, in struct broker. */
 struct client_log {
     struct client_log_limit {
         int64_t second; /* the second in which `count` lines were logged */
@@ -52,8 +52,8 @@ void broker_log_login(struct broker *broker, const char *format, ...) PRINTF_LIK
 
 /* Return whether one more line of this kind may be logged in this second, and count it. */
 bool audit_has_room(struct broker *broker, enum client_log_kind kind);
-/* The same for an event that may repeat: returns false if one with this hash was logged less than
- * `repeat_ms` ago. */
+/* Like audit_has_room, for an event that may repeat: also returns false if one with this hash was
+ * logged less than `repeat_ms` ago. */
 bool audit_has_room_for(
     struct broker *broker, enum client_log_kind kind, uint64_t hash, int64_t repeat_ms);
 /* Begin a line with the client of a request: `audit: "User:ada" at 127.0.0.1:50123 `. */
@@ -65,8 +65,8 @@ void audit_quote(struct out *line, struct bytes text);
 void audit_end(struct broker *broker, enum client_log_kind kind, struct out *line);
 
 /* Log what an administrative request has changed. request.c calls this for every request that has a
- * response. `answered`: false: the connection closes before the response is complete, so it is not
- * known whether everything was changed. The function is in authorization/audit_changes.c. */
+ * response. `answered` is false if the connection closes before the response is complete, so it is
+ * not known whether everything was changed. The function is in authorization/audit_changes.c. */
 void audit_changes(const struct request *request, bool answered);
 
 /* Log the number of lines that were only counted since the last call, if there were any. */

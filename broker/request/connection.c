@@ -520,7 +520,7 @@ static void count_response(const struct request *request, int64_t now)
             traffic, request->schema->response, request->version, request->response);
 }
 
-/* Write only the message of the mechanism, with its size (login.h). */
+/* Write only the SASL message with its length prefix, without a Kafka header (login.h). */
 static int encode_bare(const struct request *request, struct out *out)
 {
     const struct sasl_authenticate_response *response = request->response;

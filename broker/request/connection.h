@@ -49,7 +49,7 @@ struct endpoint {
     const char *listener_name; /* such as "PLAINTEXT" */
     struct bytes host;
     int32_t port;
-    const struct listener_config *listener; /* NULL: in tests; without TLS and SASL */
+    const struct listener_config *listener; /* NULL in tests: no TLS and no SASL */
 };
 
 /* Create a connection. `endpoint` must outlive it. `peer` ("127.0.0.1:51234") is for the log,
@@ -75,8 +75,8 @@ void connection_reserve(struct connection *connection, uint8_t **ret_data, size_
 /* Handle `len` bytes that were written to the memory of connection_reserve. Returns -errno after an
  * error, which is already logged: close the transport. */
 int connection_received(struct connection *connection, size_t len) MUST_CHECK;
-/* Return how many bytes must at least arrive until the next request is complete. Returns 0 while
- * the connection is paused or its client has not logged in. */
+/* Return the minimum number of bytes still missing from the next request. Returns 0 while the
+ * connection is paused or its client has not logged in. */
 size_t connection_missing_input(const struct connection *connection);
 /* For tests: pass bytes to the connection as a socket does, until it is paused. *ret_taken is the
  * number of bytes that the connection has accepted. */
@@ -96,7 +96,7 @@ void connection_sent(struct connection *connection, size_t len);
 /* Return whether there is no request in flight and no byte to send. */
 bool connection_idle(const struct connection *connection);
 
-/* Read nothing and handle no further request for this time, because the client is over a quota. */
+/* Stop reading and handling requests for `ms`, because the client is over a quota. */
 void connection_throttle(struct connection *connection, int32_t ms);
 
 /* Handle input that had to wait because of a limit, or close the connection if it has failed.

@@ -1,4 +1,4 @@
-/* Loses requests and responses on purpose. See faults.h. */
+/* Drops requests and responses on purpose. See faults.h. */
 #include "broker/request/faults.h"
 
 #include <errno.h>
@@ -9,7 +9,7 @@
 #include "broker/request/request.h"
 #include "protocol/kafka/messages.h"
 
-/* Return the fault, or the index after the last one. */
+/* Return the index of the fault, or faults->count if there is none. */
 static uint32_t find_fault(const struct faults *faults, int16_t api, bool response)
 {
     uint32_t i = 0;

@@ -1,4 +1,4 @@
-/* faults.h - requests and responses that the broker loses on purpose, for tests of clients. */
+/* faults.h - makes the broker drop requests and responses on purpose, to test clients. */
 #ifndef BROKER_REQUEST_FAULTS_H
 #define BROKER_REQUEST_FAULTS_H
 
@@ -14,17 +14,17 @@ struct faults {
     uint32_t count;
     struct request_fault {
         int16_t api;
-        bool response;  /* lose the response, after the request was handled */
-        uint32_t times; /* how often this happens */
+        bool response;  /* drop the response, after the request was handled */
+        uint32_t times; /* how many more to drop */
     } items[FAULTS_MAX];
 };
 
-/* Lose the next requests of an API, or their responses: their connections are closed. Replaces an
- * earlier fault of the same kind. Returns 0; -ENOENT: the broker serves no API with this name;
- * -ENOSPC: there are FAULTS_MAX others. */
+/* Drop the next `times` requests of an API, or their responses, by closing their connections.
+ * Replaces an earlier fault of the same kind. Returns 0; -ENOENT: the broker serves no API with
+ * this name; -ENOSPC: there are FAULTS_MAX others. */
 int fault_add(struct broker *broker, const char *api, bool response, uint32_t times);
-/* Close the connection of this request if it, or its response, shall be lost. Returns whether this
- * has happened. */
+/* Close the connection if a fault applies to this request or, with `response`, to its response.
+ * Returns whether it did. */
 bool fault_happens(struct request *request, bool response);
 
 #endif

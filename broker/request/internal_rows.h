@@ -23,8 +23,7 @@ enum {
     /* Partitions of an internal topic: Kafka's default for offsets.topic.num.partitions and
      * transaction.state.log.num.partitions. */
     INTERNAL_TOPIC_PARTITIONS = 50,
-    /* The most bytes that one deletion adds to a write batch, besides twice the length of the
-     * key. */
+    /* Upper bound of the bytes that a deletion adds to a write batch, besides twice its key. */
     INTERNAL_ROW_DELETION_COST = 416,
     /* Bytes of memory that an internal topic needs for each of its rows. */
     INTERNAL_ROW_MEMORY = 64,

@@ -82,7 +82,7 @@ const char *login_refuses(struct connection *connection, int16_t api_key)
 
 void login_succeed(struct connection *connection, const char *name, int64_t session_ms)
 {
-    static const int64_t ms_max = INT64_MAX / 4 / CLOCK_NS_PER_MS; /* larger values: no limit */
+    static const int64_t ms_max = INT64_MAX / 4 / CLOCK_NS_PER_MS; /* larger values mean no limit */
     const struct broker *broker = connection->broker;
     int64_t now = now_ns(connection);
     connection->login.session_end =
@@ -107,7 +107,7 @@ static void answer_cancel(struct request *request)
 static void answer_send(struct timer *timer)
 {
     struct delayed_answer *answer = container_of(timer, struct delayed_answer, timer);
-    if (answer->request->bare) /* such a response cannot have an error */
+    if (answer->request->bare) /* a bare response has no field for an error */
         request_fail(answer->request, NULL);
     else
         request_finish(answer->request);

@@ -25,8 +25,8 @@ struct request;
 struct sasl_exchange;
 
 enum {
-    LOGIN_MEMORY_MAX = 128 * 1024,   /* bytes, with those of TLS */
-    LOGIN_FRAME_MAX = 32 * 1024 - 4, /* with its size, a frame fills a buffer of 32 KiB */
+    LOGIN_MEMORY_MAX = 128 * 1024,   /* bytes, including the buffers of TLS */
+    LOGIN_FRAME_MAX = 32 * 1024 - 4, /* with its length prefix, a frame fills 32 KiB */
     LOGIN_REQUESTS_MAX = 16,
 };
 
@@ -41,9 +41,9 @@ struct login {
     bool has_versions; /* ApiVersions has succeeded */
     bool switches;     /* the client wants to log in again with another mechanism */
     uint8_t mechanism; /* enum sasl_mechanism of the last SaslHandshake */
-    uint8_t requests;  /* that were handled before the login */
+    uint8_t requests;  /* requests handled before the login */
     int64_t session_end;  /* on the monotonic clock, in ns; INT64_MAX: the login does not expire */
-    int64_t renewal_from; /* on the same clock: the client may log in again from then on */
+    int64_t renewal_from; /* monotonic, in ns: earliest time of the next login */
     struct sasl_exchange *exchange; /* between SaslHandshake and the end of the login, else NULL */
     void (*exchange_free)(struct sasl_exchange *exchange);
 };
@@ -54,15 +54,15 @@ void login_begin(struct connection *connection);
 const char *login_refuses(struct connection *connection, int16_t api_key);
 /* Return whether the client must still log in. */
 bool login_is_pending(const struct connection *connection);
-/* Return whether a client that has logged in may log in again now. If so, it has to wait a second
- * for the next time. */
+/* Return whether a client may re-authenticate now. If so, its next attempt is allowed only a second
+ * later. */
 bool login_begin_renewal(struct connection *connection);
-/* Let the connection send all requests as this user. `session_ms`: 0: the login does not expire. */
+/* Complete the login as this user, allowing all requests. `session_ms` 0: it never expires. */
 void login_succeed(struct connection *connection, const char *name, int64_t session_ms);
 /* Handle no more input. Finish the request after connection.failed.authentication.delay.ms, and
  * close the connection when the responses are sent. */
 void login_fail(struct request *request);
-/* Fail the login with a request that is not SaslAuthenticate, although that must come next. */
+/* Fail the login because this request came where SaslAuthenticate was expected. */
 void login_fail_order(struct request *request, int16_t *ret_error_code);
 /* Free the exchange, if there is one. */
 void login_end_exchange(struct connection *connection);

@@ -208,7 +208,7 @@ static int decode_body(struct request *request, struct reader *reader, size_t fr
     return 0;
 }
 
-/* Make a SaslAuthenticate request of a frame without a Kafka header. */
+/* Turn a frame without a Kafka header into a SaslAuthenticate request. */
 static int create_bare(struct request *request, const struct frame *frame)
 {
     const char *refused = login_refuses(request->connection, API_SASL_AUTHENTICATE);

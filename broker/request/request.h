@@ -70,7 +70,7 @@ struct request {
     void (*resume)(struct request *request);
     size_t frame_size;  /* bytes; counted in connection->request_bytes */
     size_t cost;        /* bytes that are counted in broker->memory.requests */
-    int64_t arrived_ns; /* when the last bytes of the connection had arrived */
+    int64_t arrived_ns; /* the connection's active_ns when the request was read */
     int64_t busy_ns;    /* see request_busy_ns */
     uint8_t stage;      /* enum request_stage */
     bool committed;     /* its changes are in the log, and its response is complete */
@@ -103,8 +103,8 @@ void request_hold(struct request *request, struct buffer *buffer);
  * reading. When there is space, `resume` is called; the request that waited longest comes first. */
 void request_park(struct request *request, void (*resume)(struct request *request));
 
-/* Return for how long the handler has run. It is measured only while quotas exist (broker->charge),
- * and without the time after a wait. */
+/* Return how long the handler has run, not counting work after a wait. Measured only while quotas
+ * exist (broker->charge). */
 int64_t request_busy_ns(const struct request *request);
 
 /* Return the previous or the next request in flight of the same connection, or NULL. */

@@ -21,10 +21,10 @@ const char *topic_name_fault(struct bytes name);
 /* The names of the topics in which Kafka keeps its own state. */
 enum { TOPIC_NAMES_INTERNAL = 3 };
 extern const char *const topic_names_internal[TOPIC_NAMES_INTERNAL];
-/* Return whether the name is one of these. Clients may not write to them. */
+/* Return whether the name is in topic_names_internal. Clients may not write to these topics. */
 bool topic_name_is_internal(struct bytes name);
 
-/* Return whether the topic of this name belongs to Kafka's controllers. Nothing may create it. */
+/* Return whether the name is reserved for Kafka's controllers, so no topic may have it. */
 bool topic_name_is_reserved(struct bytes name);
 /* Return whether the names are equal or differ only in '.' and '_'. */
 bool topic_names_collide(struct bytes a, struct bytes b);

@@ -33,8 +33,8 @@ struct traffic {
         struct histogram time; /* from the arrival of a request until its response is ready */
     } apis[TRAFFIC_APIS];
     uint64_t errors[TRAFFIC_ERRORS]; /* errors[code + 1]: how often a response had this code */
-    int64_t now_ns; /* when a response was ready in this turn of the event loop; 0: none yet */
-    uint64_t acknowledged; /* records in Produce responses without an error; also duplicates */
+    int64_t now_ns;        /* clock reading cached for this turn of the event loop; 0: none */
+    uint64_t acknowledged; /* records that Produce has acknowledged, including duplicates */
     /* A hash table of the topics that clients have used: open addressing, at most half full. */
     struct topic_traffic *topics;
     size_t topic_count, topic_capacity;
@@ -45,8 +45,8 @@ static inline void traffic_count_error(struct traffic *traffic, int16_t code)
     if (code && code >= -1 && code < TRAFFIC_ERRORS - 1)
         traffic->errors[code + 1]++;
 }
-/* Count the codes in all fields named ErrorCode of a response, except in arrays that are already
- * encoded. Produce and Fetch count theirs themselves, because that is faster. */
+/* Count the codes in all ErrorCode fields of a response, except in arrays that are already encoded.
+ * Produce and Fetch count their own errors, which is faster. */
 void traffic_count_errors(
     struct traffic *traffic, const struct message *message, int16_t version, const void *response);
 

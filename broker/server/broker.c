@@ -69,7 +69,7 @@ static void storage_space(void *context)
 static void storage_changed(void *context, const struct store_change *change)
 {
     struct broker *broker = context;
-    /* During the start it may not exist yet. Then internal_topics_create will read all rows. */
+    /* internal_topics is NULL during the start; internal_topics_create then reads all rows. */
     if (broker->internal_topics)
         internal_topics_store_changed(broker->internal_topics, change);
     stored_rules_changed(broker->access_rules, change);
@@ -118,7 +118,7 @@ static struct storage_config storage_settings(const struct broker_config *config
         settings.segment_files_max = config->segment_files_max;
     settings.file_size_max = config->file_size_max;
     settings.accept_loss = config->accept_loss;
-    settings.copied = config->in_memory; /* it ends with the broker, so only copies are opened */
+    settings.copied = config->in_memory; /* data in memory is only reopened as a copy */
     if (config->in_memory)
         settings.checkpoint_bytes = CHECKPOINT_IN_MEMORY;
     return settings;

@@ -80,7 +80,7 @@ static int serve_usage_error(const char *what, const char *word)
 
 /* An option with a value, which can also be in the next argument. */
 struct value_option {
-    const char *name, *missing; /* `missing`: the error without a value */
+    const char *name, *missing; /* `missing`: the error text if it has no value */
     const char **to;
 };
 
@@ -226,7 +226,7 @@ static void set_from_all_sources(
             bytes_text(options->disk), report);
 }
 
-/* Note a path with secrets if it is a file or a directory. */
+/* Register a path as secret if it is a file or a directory. */
 PRINTF_LIKE(2, 3)
 static void note_secret(struct broker_config *config, const char *format, ...)
 {
@@ -240,12 +240,12 @@ static void note_secret(struct broker_config *config, const char *format, ...)
         !(S_ISREG(file.st_mode) || S_ISDIR(file.st_mode)))
         return;
     broker_config_add_secret_path(config, real);
-    /* A link may get another target; but /dev/stdin is another file in each process. */
+    /* Add the unresolved path too, as a link may change; but /dev/stdin differs per process. */
     if (!starts_with(path, "/dev/") && !starts_with(path, "/proc/"))
         broker_config_add_secret_path(config, path);
 }
 
-/* Note the files with passwords or keys that no key of the configuration names. */
+/* Register the files with passwords or keys that no key of the configuration names. */
 static void note_secrets(struct broker_config *config, const struct serve_options *options)
 {
     static const char jaas[] = "-Djava.security.auth.login.config=";
@@ -256,7 +256,7 @@ static void note_secrets(struct broker_config *config, const struct serve_option
     if (options->file) {
         const char *slash = strrchr(options->file, '/');
         note_secret(config, "%s", options->file);
-        /* It may be that of a secure directory, without --secure. */
+        /* The file may be in a directory made by --secure, even without that option. */
         for (const char *const *name = secure_setup_secrets; *name; name++)
             note_secret(config, "%.*s%s", slash ? (int)(slash + 1 - options->file) : 0,
                 options->file, *name);
@@ -265,7 +265,7 @@ static void note_secrets(struct broker_config *config, const struct serve_option
         java += strlen(jaas) + strspn(java + strlen(jaas), "=\"'");
         note_secret(config, "%.*s", (int)strcspn(java, " \t\n\"'"), java);
     }
-    /* the logins of the client commands */
+    /* the client commands' saved credentials */
     if (profile && strchr(profile, '/'))
         note_secret(config, "%s", profile);
     if (settings && *settings == '/')
@@ -355,7 +355,7 @@ static int report_setup(int status, struct out *why)
     return status ? EXIT_USAGE : EXIT_SUCCESS;
 }
 
-/* Make what the directory of --secure lacks, and run the broker. Returns an exit code. */
+/* Create the certificates that --secure needs, and run the broker. Returns an exit code. */
 static int run_broker(
     struct broker_config *config, const char *warnings, struct secure_setup *setup)
 {

@@ -41,7 +41,7 @@ static void log_lines(struct server *server, const char *lines)
     }
 }
 
-/* Explain errors that a limit for the size of files causes. */
+/* Warn if a file size limit (ulimit -f) will make segments smaller. */
 static void log_file_limit(struct server *server)
 {
     if (server->config->file_size_max)
@@ -259,7 +259,7 @@ static void close_handles(struct server *server)
         server->hooks.closed(server->hooks.context);
 }
 
-/* Leave everything as it is, because some thread still uses it. */
+/* Stop the loop without freeing anything, because a thread still uses the server. */
 static void leave(struct server *server, const char *why)
 {
     server->hooks.stuck(server->hooks.context, why);
@@ -267,8 +267,7 @@ static void leave(struct server *server, const char *why)
     uv_stop(&server->loop);
 }
 
-/* End the event loop when no job and no disk operation runs any more. After a clean stop this is
- * so at once. */
+/* End the event loop once no job or disk operation is running: at once after a clean stop. */
 static void finish_close(struct server *server)
 {
     if (!has_no_jobs(server))
@@ -390,7 +389,6 @@ static int open_broker(struct server *server, const mr_module *const *modules)
     return status;
 }
 
-/* Bind the listeners, open the disk and the broker, then accept connections. */
 static void pass_for_control(void *context, int64_t ms, struct quiet_waiter *waiter)
 {
     server_pass(context, ms);
@@ -424,6 +422,7 @@ static void open_http(struct server *server)
         &server->platform, &server->loop);
 }
 
+/* Bind the listeners, open the disk and the broker, then accept connections. */
 static int start(struct server *server, const struct server_options *options)
 {
     int status = listeners_bind(

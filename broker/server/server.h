@@ -37,16 +37,15 @@ struct server_hooks {
      * function returns, the server stops. */
     void (*failed)(void *context, int status, const char *what);
     /* Stopping takes longer than SERVER_STOP_MS, or a callback of a stream processor does not
-     * return. If this function returns, the server stops and leaves its memory alone, because the
-     * callback may still use it. */
+     * return. If this function returns, the server stops without freeing its memory, which the
+     * callback may still use. */
     void (*stuck)(void *context, const char *why);
     /* The broker has closed. Close the handles that the caller has added to the event loop. May be
      * NULL. */
     void (*closed)(void *context);
     /* Called in every turn of the event loop, before requests are handled. May be NULL. */
     void (*turn)(void *context);
-    /* Let the server end as by kill -9 or, with `power`, by a power cut. Only servers with data in
-     * memory call it. */
+    /* Simulate a kill -9 or, with `power`, a power cut. Called only with data in memory. */
     void (*end)(void *context, bool power);
 };
 
@@ -55,7 +54,7 @@ struct server_options {
     struct server_hooks hooks;
     const char *warnings;            /* lines to log at the start; may be NULL */
     const mr_module *const *modules; /* processors that are functions of the program, or NULL */
-    /* The caller keeps this disk. NULL: the server opens the disk of the configuration. */
+    /* The caller owns this disk. NULL: the server opens the disk of the configuration. */
     struct disk *disk;
     uint32_t sockets_max; /* open files that sockets may use */
     /* Open files that responses may use for sendfile. Only for a process that ignores SIGPIPE. */
@@ -97,7 +96,7 @@ struct server {
     struct sql_service sql;
     struct broker *broker;
     struct timer overdue;
-    bool own_disk; /* destroy it at the end */
+    bool own_disk; /* the server destroys the disk at the end */
     bool stopping, failed, stuck;
     bool closing; /* the broker has closed; wait for jobs and disk operations that still run */
     int status;
@@ -107,22 +106,22 @@ struct server {
  * logging the error; then everything is freed. Blocks during recovery. */
 int server_open(struct server *server, const struct server_options *options) MUST_CHECK;
 /* Run the event loop until the server has stopped, and free everything. Returns 0 or -errno. If
- * server.stuck is set afterwards, the struct must stay. */
+ * server.stuck is set afterwards, the caller must not free the struct. */
 int server_run(struct server *server) MUST_CHECK;
 /* Begin to stop. Call it once. */
 void server_stop(struct server *server);
-/* On any thread: cause a turn of the event loop. */
+/* Wake the event loop. May be called on any thread. */
 void server_wake(struct server *server);
-/* With clock=manual: let `ms` milliseconds pass. Everything that is due happens at its time. */
+/* With clock=manual: advance the clock by `ms`, firing each timer at its deadline. */
 void server_pass(struct server *server, int64_t ms);
-/* With clock=manual: call the waiter when nothing is left to do, after the time of server_pass. */
+/* With clock=manual: call the waiter once server_pass has finished and the server is idle. */
 void server_when_quiet(struct server *server, struct quiet_waiter *waiter);
 /* After the scope of the server has failed (scope.h): end its threads and the event loop, and close
  * its files. Calls none of the hooks. Returns false if a callback of a stream processor has not
  * returned at `until` (CLOCK_MONOTONIC). Otherwise all memory of the server can be freed. */
 bool server_abandon(
     struct server *server, struct scope *scope, const struct timespec *until) MUST_CHECK;
-/* After a fork, in the child: close the ports. */
+/* Close the listening sockets in a forked child. */
 void server_leave_child(struct server *server);
 
 #endif

@@ -56,8 +56,8 @@ static int check_dir(const struct broker_config *config, struct platform *platfo
     return status;
 }
 
-/* Sync the directory that really contains a new data directory. The storage syncs the directories
- * in its path, which are others if the path is a link. */
+/* Sync the real parent of a new data directory. The storage syncs only the directories that are
+ * named in the path, which differ if the path is a symbolic link. */
 static void sync_real_parent(const char *dir, struct disk *disk)
 {
     char *parent = mem_printf("%s/..", dir);
@@ -65,8 +65,8 @@ static void sync_real_parent(const char *dir, struct disk *disk)
     mem_free(parent);
 }
 
-/* Refuse a partial copy of a backup that has no manifest: an older version wrote it, or the copy
- * lacks the manifest, too. Each start leaves a lock file, so a directory without one is a copy. */
+/* Refuse a partial copy of a backup without a manifest (from an older version, or the manifest was
+ * not copied). Each start leaves a lock file, so a directory without one is a copy. */
 static int check_copy(const struct broker_config *config, struct platform *platform)
 {
     const char *dir = config->log_dir;

@@ -7,8 +7,8 @@ enum {
     FILES_DEFAULT = 1024, /* limit of open files if getrlimit fails */
     FILES_MAX = 1000000,
     FILES_RESERVED = 256,  /* open files that are neither sockets nor segments */
-    RANGES_RESERVED = 64,  /* files of responses; a part of FILES_RESERVED */
-    RANGES_PERCENT = 4,    /* their share beyond that, as for sockets and segments */
+    RANGES_RESERVED = 64,  /* files for sendfile; a part of FILES_RESERVED */
+    RANGES_PERCENT = 4,    /* further files for sendfile, as a share like those below */
     SOCKETS_PERCENT = 45,  /* share of sockets in the open files without FILES_RESERVED */
     SEGMENTS_PERCENT = 50, /* share of segments in the open files without FILES_RESERVED */
 };

@@ -1,5 +1,5 @@
 /*
- * certificates.h - makes a private authority, and certificates for the broker that it issues.
+ * certificates.h - creates a private certificate authority (CA) and broker certificates.
  *
  * The keys are for ECDSA with P-256, which all clients support. All texts are PEM.
  */
@@ -12,7 +12,7 @@
 enum {
     AUTHORITY_DAYS = 20 * 365,
     CERTIFICATE_DAYS = 397, /* some clients refuse certificates with a longer life */
-    RENEWAL_DAYS = 60,      /* a new certificate is due so long before the old one expires */
+    RENEWAL_DAYS = 60,      /* renew this many days before the expiry */
 };
 
 /* Append a new private key to `key`, and the certificate of its authority to `certificate`. */
@@ -29,7 +29,7 @@ void certificate_put_pem(X509 *certificate, struct out *to);
 bool certificate_is_issued_by(X509 *certificate, X509 *authority);
 /* Return in how many days the certificate expires; below 0: it has expired. */
 int certificate_days_left(const X509 *certificate);
-/* Return whether the clock has reached the time from which the certificate is valid. */
+/* Return whether the certificate's notBefore time has been reached. */
 bool certificate_has_begun(const X509 *certificate);
 /* Return the first of the names that the certificate does not contain, or NULL. */
 const char *certificate_missing_name(X509 *certificate, const struct host_names *names);

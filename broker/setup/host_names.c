@@ -25,7 +25,7 @@ void host_names_add(struct host_names *names, const char *text)
         names->items[names->count++] = mem_strdup(text);
 }
 
-/* Add the addresses of all interfaces, except those that are valid on one link only. */
+/* Add the addresses of all interfaces, except link-local ones. */
 static void names_add_interfaces(struct host_names *names)
 {
     struct ifaddrs *all;

@@ -15,7 +15,7 @@ struct host_names {
 /* List the names of this machine and those of its TLS listeners. A listener on all addresses adds
  * each address of the machine. Leaves out what exceeds HOST_NAMES_MAX. */
 void host_names_find(const struct broker_config *config, struct host_names *ret_names);
-/* Add a name or an address, unless it is there already or no certificate can contain it. */
+/* Add a name or an address, unless it is a duplicate or cannot appear in a certificate. */
 void host_names_add(struct host_names *names, const char *text);
 void host_names_done(struct host_names *names);
 

@@ -19,7 +19,7 @@
 #include "storage/platform/clock.h"
 
 enum {
-    PASSWORD_BYTES = 16, /* two characters each */
+    PASSWORD_BYTES = 16, /* encoded as two characters each */
     SALT_SIZE = 16,
 };
 
@@ -40,11 +40,11 @@ static const int64_t renewal_interval_ns = INT64_C(24) * 60 * 60 * 1000 * CLOCK_
 struct secure_setup {
     char *directory;  /* an absolute path */
     char *properties; /* the path of the configuration file */
-    int lock;         /* the descriptor of the marker; -1: no first start, or it is complete */
+    int lock;         /* locks the marker file; -1: no first start in progress */
     char password[2 * PASSWORD_BYTES + 1];
     struct out news, warnings; /* lines for the log */
     struct listeners *listeners;
-    struct write_batch writes; /* the user */
+    struct write_batch writes; /* stores the admin user */
     struct timer renewal;
 };
 
@@ -128,7 +128,7 @@ static int begin_first(struct secure_setup *setup, const char *directory, struct
     setup->directory = status ? NULL : setup_directory_path(directory);
     if (!status && !setup->directory)
         status = -errno;
-    if (setup->directory && strchr(setup->directory, ',')) { /* log.dirs would be two directories */
+    if (setup->directory && strchr(setup->directory, ',')) { /* a comma would split log.dirs */
         out_printf(why, "%s: the path must not contain a comma", setup->directory);
         return -EINVAL;
     }
@@ -301,7 +301,7 @@ static bool renew(struct secure_setup *setup, const struct broker_config *config
     return renewed;
 }
 
-/* Return whether a client can log in to the listener as the files for clients say. */
+/* Return whether the listener has the TLS and SCRAM settings that the client files assume. */
 static bool listener_is_secure(const struct listener_config *listener)
 {
     return listener->tls && listener->sasl && listener->logins[SASL_SCRAM_SHA_512].enabled;
@@ -339,7 +339,7 @@ int secure_setup_certify(
 
 /* ---- files for clients ---- */
 
-/* Append HOST:PORT for clients on this machine or, if there is an advertised name, on others. */
+/* Append HOST:PORT for clients: the advertised host if there is one, else a local one. */
 static void put_address(struct out *to, const struct listeners *listeners)
 {
     const struct listener *listener = listeners->items;
@@ -352,7 +352,7 @@ static void put_address(struct out *to, const struct listeners *listeners)
         to, strchr(host, ':') ? "[%s]:%" PRId32 : "%s:%" PRId32, host, listener->endpoint.port);
 }
 
-/* Append a PEM text as the value of a key. It keeps its lines, in the form of a properties file. */
+/* Append a PEM text as a value in a properties file, escaping its line ends. */
 static void put_pem_value(struct out *to, struct bytes pem)
 {
     while (pem.len && pem.data[pem.len - 1] == '\n')
@@ -437,7 +437,7 @@ static void print_help(const struct secure_setup *setup, const char *address)
     if (socket)
         terminal_print("  export MILLRACE_SOCKET='%s'\n", socket);
     terminal_print("  millrace topics list\n");
-    if (socket) /* these commands need it */
+    if (socket) /* the next commands need the socket */
         terminal_print("  millrace users create ada                  # asks for a password\n"
                        "  millrace acls add --allow-principal User:ada --producer --topic posts\n");
     terminal_print("\n"

@@ -10,7 +10,7 @@
  * it expires soon or lacks a name, and if the authority of this directory has issued it. A running
  * broker checks this once a day.
  *
- * The course of a start: secure_setup_open, the configuration is read, secure_setup_certify, the
+ * The order of a start: secure_setup_open, the configuration is read, secure_setup_certify, the
  * server opens, secure_setup_start, the server runs and stops, secure_setup_stop.
  */
 #ifndef BROKER_SETUP_SECURE_SETUP_H
@@ -21,7 +21,7 @@
 
 struct secure_setup;
 
-/* The names of the files with a private key or the password; NULL follows the last. */
+/* The names of the files that contain a private key or the password; NULL-terminated. */
 extern const char *const secure_setup_secrets[];
 
 /* Open a directory, and create it for a first start. With `only_existing`, a first start is an
@@ -39,8 +39,8 @@ const char *secure_setup_properties(const struct secure_setup *setup);
 int secure_setup_certify(
     struct secure_setup *setup, const struct broker_config *config, struct out *why) MUST_CHECK;
 
-/* Finish a first start in later turns of the event loop, and print how to go on. Begin to renew
- * the certificate. `listeners` must have started. */
+/* Finish a first start in later turns of the event loop, and print how to connect. Start the daily
+ * check of the certificate. `listeners` must have started. */
 void secure_setup_start(struct secure_setup *setup, struct listeners *listeners);
 /* Cancel the timer. */
 void secure_setup_stop(struct secure_setup *setup);

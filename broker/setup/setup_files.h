@@ -12,9 +12,9 @@
 
 enum setup_state {
     SETUP_NEW,      /* the directory is missing or empty */
-    SETUP_PARTIAL,  /* a first start has not finished: there is the file `marker` */
-    SETUP_COMPLETE, /* there is the file `last` */
-    SETUP_FOREIGN,  /* there are other files */
+    SETUP_PARTIAL,  /* a first start has not finished: the file `marker` exists */
+    SETUP_COMPLETE, /* the file `last` exists */
+    SETUP_FOREIGN,  /* the directory has other files */
 };
 
 /* Return the state of a directory in `ret_state`. Returns 0 or -errno. */

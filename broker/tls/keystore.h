@@ -14,7 +14,7 @@
 #include "protocol/base/check.h"
 
 enum keystore_format {
-    KEYSTORE_PEM, /* also files of no known format */
+    KEYSTORE_PEM, /* also for unknown formats */
     KEYSTORE_PKCS12,
     KEYSTORE_JKS,
     KEYSTORE_JCEKS, /* cannot be read */
@@ -23,12 +23,12 @@ enum { KEYSTORE_START = 4 }; /* bytes that show the format */
 /* Return the format of a file from its first bytes. */
 enum keystore_format keystore_format(struct bytes start);
 
-enum { KEYSTORE_BYTES_MAX = 4 * 1024 * 1024 }; /* of a file; one with all public CAs has 200 KB */
+enum { KEYSTORE_BYTES_MAX = 4 * 1024 * 1024 }; /* a file with all public CAs has 200 KB */
 
 /* The content of a keystore or a truststore. A zeroed struct is valid and empty. */
 struct keystore {
-    /* Set this before reading to get no key, and only the certificates that Java trusts: all of
-     * PEM; of JKS and PKCS12 the trusted entries and the certificate of each key, but not the
+    /* Set this before reading to skip keys and get only the certificates that Java trusts: from PEM
+     * all; from JKS and PKCS12 the trusted entries and the certificate of each key, but not the
      * issuers in its chain. */
     bool is_truststore;
     EVP_PKEY *key; /* the first private key; NULL: none */
@@ -47,7 +47,7 @@ struct keystore_passwords {
  * reason to `why`, without any secret. */
 int keystore_read(struct keystore *store, struct bytes data,
     const struct keystore_passwords *passwords, struct out *why) MUST_CHECK;
-/* Do the same with the content of a file. */
+/* Like keystore_read, for the content of a file. */
 int keystore_read_file(struct keystore *store, const char *path,
     const struct keystore_passwords *passwords, struct out *why) MUST_CHECK;
 /* Sort the certificates as described above. Returns -EINVAL if none belongs to the key. */
@@ -55,9 +55,9 @@ int keystore_sort(struct keystore *store, struct out *why) MUST_CHECK;
 
 /* ---- shared by the readers of the formats ---- */
 
-/* Take over a certificate. */
+/* Add a certificate, taking ownership of it. */
 void keystore_add_certificate(struct keystore *store, X509 *certificate);
-/* Take over a private key. If there is one already, the new one is freed. */
+/* Add a private key, taking ownership of it. If the store has one already, the new one is freed. */
 void keystore_add_key(struct keystore *store, EVP_PKEY *key);
 /* Read a JKS file (keystore_jks.c). */
 int keystore_read_jks(struct keystore *store, struct bytes data,

@@ -43,8 +43,8 @@ struct jks_password {
     size_t len;
 };
 
-/* Convert UTF-8 to UTF-16 with the higher byte first. Returns -EINVAL if the text is too long or
- * has characters above U+FFFF. */
+/* Convert UTF-8 to UTF-16BE. Returns -EINVAL if the text is too long or has characters above
+ * U+FFFF. */
 static int jks_convert(const char *text, struct jks_password *to)
 {
     const uint8_t *at = (const uint8_t *)text;
@@ -79,7 +79,7 @@ static void jks_digest(
     EVP_MD_CTX_free(digest);
 }
 
-/* Decrypt a private key. Returns NULL if the password is another one. */
+/* Decrypt a private key. Returns NULL if the password is wrong. */
 static EVP_PKEY *jks_decrypt(struct bytes sealed, const struct jks_password *password)
 {
     const struct bytes none = { 0 };

@@ -15,7 +15,7 @@
 
 enum { PEM_LINE = 64 };
 
-/* Return the start of `text` in the rest of the PEM, or its end. */
+/* Return the first occurrence of `text` in [from, end), or `end`. */
 static const char *pem_find(const char *from, const char *end, const char *text)
 {
     const char *found = memmem(from, (size_t)(end - from), text, strlen(text));
@@ -78,7 +78,7 @@ static int pem_password(char *to, int size, int writing, void *context)
     return (int)len;
 }
 
-/* Read a private key from one block. Returns NULL if the password is another one. */
+/* Read a private key from one block. Returns NULL if the password is wrong. */
 static EVP_PKEY *pem_read_key(
     const char *name, const char *header, struct bytes der, char *password)
 {

@@ -6,8 +6,8 @@
  * not report which certificates are trusted.
  *
  * Java trusts the certificates with the attribute trustedKeyUsage, and the certificate of each key.
- * Without a password it checks no MAC, and skips the encrypted safes. A file of OpenSSL that has
- * nothing but certificates is of no use to Java; here all of them are trusted, as in a PEM file.
+ * Without a password it checks no MAC, and skips the encrypted safes. Java cannot use a file from
+ * OpenSSL that has only certificates; here all of them are trusted, as in a PEM file.
  *
  * Keystores of Java before 2021 encrypt certificates with RC2, which OpenSSL 3 has in its legacy
  * provider only. That provider is loaded into a library context of its own, for one file.
@@ -23,9 +23,9 @@
 static const char trusted_key_usage[] = "2.16.840.1.113894.746875.1.1";
 
 struct reading {
-    OSSL_LIB_CTX *context; /* NULL: the usual algorithms */
+    OSSL_LIB_CTX *context; /* NULL: OpenSSL's default context */
     const struct keystore_passwords *passwords;
-    STACK_OF(PKCS12_SAFEBAG) * bags; /* of all safes */
+    STACK_OF(PKCS12_SAFEBAG) * bags; /* the bags of all safes */
     bool skipped;                    /* a safe needs the password, and there is none */
 };
 
@@ -91,8 +91,8 @@ static bool share(const PKCS12_SAFEBAG *one, const PKCS12_SAFEBAG *other, int at
     return first && second && ASN1_TYPE_cmp(first, second) == 0;
 }
 
-/* Return the certificate of a key: that with its id, else that with its alias. If both lack an id,
- * it is the first one. NULL: there is none. */
+/* Return the certificate of a key: the one with its id, else the one with its alias, else the first
+ * one if neither has an id. NULL: there is none. */
 static const PKCS12_SAFEBAG *certificate_of(const struct reading *from, const PKCS12_SAFEBAG *key)
 {
     enum { SAME_ID = 4, SAME_ALIAS = 2, FIRST = 1 };
@@ -158,7 +158,7 @@ static int read_trusted(struct keystore *store, const struct reading *from, stru
 
 /* ---- a keystore ---- */
 
-/* Decrypt a key with its own password, that of the store, or an empty one. NULL: none is right. */
+/* Decrypt a key with its own password, the store's, or an empty one. NULL: all are wrong. */
 static EVP_PKEY *decrypt_key(const struct reading *from, const PKCS12_SAFEBAG *bag)
 {
     const char *const passwords[] = { from->passwords->key, from->passwords->store, "" };

@@ -10,7 +10,7 @@
 
 enum {
     RULES_MAX = 100,
-    NEST_MAX = 50,         /* of parentheses in a pattern */
+    NEST_MAX = 50,         /* nesting of parentheses in a pattern */
     MATCH_LIMIT = 100000,  /* steps of one match */
     MATCH_HEAP_KIB = 1024, /* memory of one match */
     GROUPS_MAX = 100,
@@ -194,7 +194,7 @@ static void match_replace_all(const struct match *match, const struct rule *rule
     out_bytes(to, subject.data + copied, subject.len - copied);
 }
 
-/* Return a copy of the text in lower or upper case. PCRE2 knows the letters of all languages. */
+/* Return a copy of the text in lower or upper case. Uses PCRE2 for its Unicode case mapping. */
 static char *change_case(const char *text, char letters)
 {
     int error;

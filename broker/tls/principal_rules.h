@@ -25,8 +25,8 @@ void principal_rules_destroy(struct principal_rules *rules);
  * mem_free. Can run on several threads at the same time. */
 char *principal_rules_apply(const struct principal_rules *rules, const char *subject);
 
-/* Append the name in the form of Java's X500Principal.getName(), as ACLs contain it: RFC 2253, but
- * with the numbers of attributes that this RFC does not name, and their values as #DER. */
+/* Append the name as Java's X500Principal.getName() writes it, which is the form in ACLs: RFC 2253,
+ * with OIDs for attributes that the RFC does not name, and their values as #DER. */
 void principal_subject(const X509_NAME *name, struct out *to);
 
 #endif

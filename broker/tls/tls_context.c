@@ -101,8 +101,8 @@ static int load_keystore(
     return status;
 }
 
-/* Let clients show certificates that the truststore's certificates have issued. The names of these
- * issuers are sent to the clients, because Java shows a certificate only then. */
+/* Accept client certificates that were issued by those in the truststore. The issuers' names are
+ * sent to the clients, because Java presents a certificate only then. */
 static int trust_certificates(SSL_CTX *ssl, const struct keystore *store)
 {
     X509_STORE *trusted = SSL_CTX_get_cert_store(ssl);
@@ -357,8 +357,8 @@ SSL *tls_session_create(struct tls_context *context)
 int tls_session_handshake(SSL *session)
 {
     int done = SSL_do_handshake(session);
-    /* OpenSSL has verified the client's certificate, and would keep the others that it sent as long
-     * as the connection. In memory they are ten times as large as in the message. */
+    /* Free the rest of the client's chain. OpenSSL has verified it, but would keep it as long as
+     * the connection, and in memory it is ten times as large as in the message. */
     STACK_OF(X509) *others = SSL_get_peer_cert_chain(session);
     while (sk_X509_num(others) > 0)
         X509_free(sk_X509_pop(others));

@@ -45,14 +45,14 @@ void tls_context_unref(struct tls_context *context);
 /* Describe the certificate for the log: "certificate CN=..., valid until Jan 1 00:00:00 2030 GMT".
  * Valid as long as the context. */
 const char *tls_context_summary(const struct tls_context *context);
-/* Return whether the certificate is not valid now. */
+/* Return whether the current time is outside the certificate's validity period. */
 bool tls_context_expired(const struct tls_context *context);
 /* Return whether clients must have a certificate. */
 bool tls_context_requires_certificate(const struct tls_context *context);
 
-/* Bytes of the certificates that a client may send; one with RSA-4096 has about 2,000. With
- * TLS_HELLO_MAX this keeps a handshake within LOGIN_MEMORY_MAX: OpenSSL has buffers for a record
- * and for a message, and with TLS 1.2 it keeps all messages until the client's signature. */
+/* Limit in bytes for a client's certificates; one with RSA-4096 has about 2,000. Together with
+ * TLS_HELLO_MAX this keeps a handshake within LOGIN_MEMORY_MAX: OpenSSL buffers a record and a
+ * message, and with TLS 1.2 it keeps all messages until the client's signature. */
 enum { TLS_CERTIFICATES_MAX = 20 * 1024 };
 
 /* Create the state of one connection. Free it with tls_session_free. */
@@ -60,9 +60,9 @@ SSL *tls_session_create(struct tls_context *context);
 /* Continue the handshake. Returns what SSL_do_handshake returns. */
 int tls_session_handshake(SSL *session) MUST_CHECK;
 void tls_session_free(SSL *session);
-/* Return the name that the rules give to the client after its handshake; free it with mem_free.
- * *ret_anonymous is set if the client has no certificate. Returns NULL then, and if no rule
- * matches. */
+/* Return the client's principal by the mapping rules, after the handshake; free it with mem_free.
+ * Returns NULL if no rule matches, or if the client has no certificate, which also sets
+ * *ret_anonymous. */
 char *tls_session_principal(
     const struct tls_context *context, const SSL *session, bool *ret_anonymous);
 

@@ -7,7 +7,7 @@
 #include "protocol/base/bytes.h"
 #include "protocol/base/check.h"
 
-enum { LENGTH_POSITION = 3 }; /* in the header of a record */
+enum { LENGTH_POSITION = 3 }; /* offset of the length in a record's header */
 
 static void take_byte(struct tls_hello *hello, uint8_t byte)
 {

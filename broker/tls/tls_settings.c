@@ -7,7 +7,7 @@
 struct tls_settings tls_settings_of(
     const struct broker_config *config, const struct listener_config *of)
 {
-    /* As in Kafka, ssl.client.auth without the name of a listener is not for SASL_SSL. */
+    /* As in Kafka, ssl.client.auth applies to SASL_SSL only with a listener prefix. */
     const char *client_auth = of->sasl
                                   ? broker_config_listener_own_value(config, of, "ssl.client.auth")
                                   : broker_config_listener_value(config, of, "ssl.client.auth");

@@ -13,8 +13,8 @@ struct topic_change {
     /* set by the caller */
     struct broker *broker;
     const char *name;
-    int32_t partitions;                       /* to create: 0 means num.partitions */
-    const struct topic_config_entry *entries; /* to create: settings */
+    int32_t partitions;                       /* for creation; 0: num.partitions */
+    const struct topic_config_entry *entries; /* for creation: the topic's settings */
     size_t entry_count;
     void (*done)(void *context); /* called when the change is durable; may be NULL */
     void *context;
