@@ -96,8 +96,8 @@ static bool nullable_struct(const struct field *field)
            field->nullable.min <= field->nullable.max;
 }
 
-/* Load and store a little-endian number, as the machine has it, of 1, 2, 4 or 8 bytes. A memcpy of
- * a variable size would take several times as long. */
+/* Load and store a native (little-endian) number of 1, 2, 4 or 8 bytes. A memcpy of a variable size
+ * would take several times as long. */
 static inline uint64_t load_width(const void *at, size_t width)
 {
     switch (width) {

@@ -59,7 +59,7 @@ void compressor_init(struct compressor *compressor)
     *compressor = (struct compressor){ 0 };
 }
 
-/* ---- the contexts of the codecs: the scope frees them if a broker in a program fails --------- */
+/* ---- codec contexts: the scope frees them if an embedded broker fails ------------------------ */
 
 static void end_inflate(void *stream)
 {
@@ -91,7 +91,7 @@ static void end_zstd_decompress(void *context)
     (void)ZSTD_freeDCtx(context); /* fails only for static contexts */
 }
 
-/* Keep a new context. Returns 0; or -ENOMEM, also if `context` is NULL. */
+/* Register a new context with the scope. Returns 0, or -ENOMEM, also if `context` is NULL. */
 static int keep(void *context, void (*end)(void *context))
 {
     int r = context ? scope_hold(context, end) : -ENOMEM;
