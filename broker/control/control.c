@@ -18,6 +18,7 @@
 #include "protocol/base/mem.h"
 #include "protocol/http/url.h"
 #include "protocol/text/c_locale.h"
+#include "protocol/text/terminal.h"
 #include "protocol/text/url_passwords.h"
 
 enum {
@@ -88,6 +89,17 @@ void control_respond(struct control_request *request, int status, json_t *respon
     request->send(request, status, &body);
 }
 
+json_t *control_text(const char *text)
+{
+    json_t *string = text ? json_string(text) : json_null();
+    if (!string) {
+        char *copy = mem_strdup(text);
+        string = json_stringn(copy, terminal_filter(copy, strlen(copy), true));
+        mem_free(copy);
+    }
+    return string;
+}
+
 void control_refuse(struct control_request *request, int status, const char *format, ...)
 {
     char text[1024];
@@ -95,9 +107,8 @@ void control_refuse(struct control_request *request, int status, const char *for
     va_start(args, format);
     (void)vsnprintf(text, sizeof(text), format, args);
     va_end(args);
-    json_t *string = json_string(url_passwords_hide(text)); /* NULL if it is not UTF-8 */
     control_respond(
-        request, status, json_pack("{s:o}", "error", string ? string : json_string("an error")));
+        request, status, json_pack("{s:o}", "error", control_text(url_passwords_hide(text))));
 }
 
 /* ---- request ---- */

@@ -78,6 +78,8 @@ struct control_request {
 void control_handle(struct control *control, struct control_request *request);
 /* Send a response. Takes over the reference to `response`. */
 void control_respond(struct control_request *request, int status, json_t *response);
+/* Return a text as JSON, and NULL as null. If it is not UTF-8, '?' replaces the wrong bytes. */
+json_t *control_text(const char *text);
 /* Send the response {"error": text}. The text is formatted as by printf. */
 void control_refuse(struct control_request *request, int status, const char *format, ...)
     PRINTF_LIKE(3, 4);

@@ -10,17 +10,11 @@
 
 /* ---- list ---- */
 
-static json_t *text_as_json(const char *text)
-{
-    json_t *string = text ? json_string(text) : NULL; /* also NULL if the text is not UTF-8 */
-    return string ? string : json_null();
-}
-
 static json_t *texts_as_json(const char *const *items, size_t count)
 {
     json_t *array = json_array();
     for (size_t i = 0; i < count; i++)
-        (void)json_array_append_new(array, text_as_json(items[i]));
+        (void)json_array_append_new(array, control_text(items[i]));
     return array;
 }
 
@@ -67,7 +61,7 @@ static json_t *config_as_json(const struct processors_info *info)
         bool secret = c_strcasestr(key, "password") || c_strcasestr(key, "secret");
         char *shown =
             secret ? mem_strdup("***") : url_passwords_hide(mem_strdup(info->config[i].value));
-        (void)json_object_set_new(object, key, text_as_json(shown));
+        (void)json_object_set_new(object, key, control_text(shown));
         mem_free(shown);
     }
     return object;
@@ -78,17 +72,17 @@ static json_t *failure_as_json(const struct processors_info *info)
 {
     if (!info->failed_topic)
         return json_null();
-    return json_pack("{s:o, s:i, s:I}", "topic", text_as_json(info->failed_topic), "partition",
+    return json_pack("{s:o, s:i, s:I}", "topic", control_text(info->failed_topic), "partition",
         (int)info->failed_partition, "offset", (json_int_t)info->failed_offset);
 }
 
 static bool add_processor(void *context, const struct processors_info *info)
 {
     json_t *one = json_pack("{s:o, s:o, s:s, s:o, s:o, s:o, s:o, s:o}", "name",
-        text_as_json(info->name), "file", text_as_json(info->file), "state", info->state, "inputs",
+        control_text(info->name), "file", control_text(info->file), "state", info->state, "inputs",
         texts_as_json(info->inputs, info->input_count), "outputs",
         texts_as_json(info->outputs, info->output_count), "position", positions_as_json(info),
-        "lag", integer_or_null(info->lag, -1), "error", text_as_json(info->error));
+        "lag", integer_or_null(info->lag, -1), "error", control_text(info->error));
     json_t *more = json_pack("{s:i, s:o, s:I, s:I, s:I, s:I, s:I, s:I, s:o, s:o}", "tasks",
         (int)info->tasks, "watermark", integer_or_null(info->watermark, INT64_MIN), "records",
         (json_int_t)info->records, "emitted", (json_int_t)info->emitted, "late",
@@ -97,7 +91,7 @@ static bool add_processor(void *context, const struct processors_info *info)
         integer_or_null(info->last_commit_ms, -1), "metrics", metrics_as_json(info));
     (void)json_object_update(one, more);
     json_decref(more);
-    (void)json_object_set_new(one, "instance", text_as_json(info->instance));
+    (void)json_object_set_new(one, "instance", control_text(info->instance));
     (void)json_object_set_new(one, "config", config_as_json(info));
     (void)json_object_set_new(one, "ahead", json_integer((json_int_t)info->ahead));
     (void)json_object_set_new(one, "trusted", json_boolean(info->trusted));
@@ -138,7 +132,7 @@ static void respond(
     if (status)
         control_refuse(request, http_status(status), "%s", *error ? error : c_strerror(-status));
     else
-        control_respond(request, 200, json_pack("{s:o}", "name", text_as_json(name)));
+        control_respond(request, 200, json_pack("{s:o}", "name", control_text(name)));
 }
 
 struct load_call {
@@ -152,7 +146,7 @@ static void load_started(struct processors_load *load)
     struct load_call *call = container_of(load, struct load_call, load);
     struct control_request *request = call->request;
     call->request = NULL;
-    control_respond(request, 201, json_pack("{s:o}", "name", text_as_json(load->loaded_name)));
+    control_respond(request, 201, json_pack("{s:o}", "name", control_text(load->loaded_name)));
 }
 
 static void load_done(struct processors_load *load, int status)
@@ -231,13 +225,19 @@ static void unload_done(struct processors_unload *unload, int status)
 
 void control_unload(struct control *control, struct control_request *request, const char *name)
 {
+    bool all = strcmp(request->query, "forget=true") == 0;
+    bool state = strcmp(request->query, "forget=state") == 0;
+    if (!all && !state && strstr(request->query, "forget") &&
+        strcmp(request->query, "forget=false") != 0) {
+        control_refuse(request, 400, "expected ?forget=true, ?forget=state or ?forget=false");
+        return;
+    }
     struct unload_call *call = mem_zalloc(1, sizeof(*call));
     call->request = request;
     call->name = mem_strdup(name);
     call->unload.name = call->name;
-    call->unload.keep_dead_letters = strcmp(request->query, "forget=state") == 0;
-    call->unload.forget =
-        call->unload.keep_dead_letters || strcmp(request->query, "forget=true") == 0;
+    call->unload.keep_dead_letters = state;
+    call->unload.forget = all || state;
     call->unload.done = unload_done;
     processors_unload(control->broker->processors, &call->unload);
 }
@@ -252,7 +252,7 @@ void control_skip(struct control *control, struct control_request *request, cons
         control_refuse(request, http_status(skipped), "%s", error);
     else
         control_respond(
-            request, 200, json_pack("{s:o, s:i}", "name", text_as_json(name), "skipped", skipped));
+            request, 200, json_pack("{s:o, s:i}", "name", control_text(name), "skipped", skipped));
 }
 
 /* ---- rewind ---- */

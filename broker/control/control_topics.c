@@ -61,7 +61,9 @@ void control_create_topic(
             entries[change.entry_count++] = (struct topic_config_entry){ mem_strdup(key),
                 mem_strdup(json_string_value(value)) };
     }
-    if (valid)
+    if (change.partitions != json_integer_value(partitions))
+        control_refuse(request, 400, "the number of partitions is out of range");
+    else if (valid)
         run(control, request, &change, true);
     else
         control_refuse(request, 400,

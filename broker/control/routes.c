@@ -112,6 +112,32 @@ static const struct route *find_route(const struct control_request *request, str
     return found;
 }
 
+/* Optional members whose handlers would take a value of another type as a missing one. */
+static const struct {
+    const char *member; /* as route.body has it */
+    bool boolean;       /* otherwise it is a whole number */
+} typed_members[] = { { "replace?", true }, { "trusted?", true }, { "until_end?", true },
+    { "no_state?", true }, { "text?", true }, { "rows?", false }, { "memory?", false },
+    { "timeout_ms?", false } };
+
+/* Refuse a request if such a member has the wrong type. Returns whether it did. */
+static bool refuse_types(const struct route *route, struct control_request *request)
+{
+    for (size_t i = 0; i < ARRAY_COUNT(typed_members); i++) {
+        const char *member = typed_members[i].member;
+        size_t len = strlen(member) - 1;
+        bool boolean = typed_members[i].boolean;
+        const json_t *value = json_object_getn(request->body, member, len);
+        if (!value || json_is_null(value) || !strstr(route->body, member) ||
+            (boolean ? json_is_boolean(value) : json_is_integer(value)))
+            continue;
+        control_refuse(request, 400, "\"%.*s\" must be %s", (int)len, member,
+            boolean ? "true or false" : "a whole number");
+        return true;
+    }
+    return false;
+}
+
 void control_handle(struct control *control, struct control_request *request)
 {
     struct bytes in_path = { 0 };
@@ -124,7 +150,7 @@ void control_handle(struct control *control, struct control_request *request)
             "authorizer.class.name=" CONFIG_STANDARD_AUTHORIZER);
     } else if (strcmp(route->method, request->method) != 0) {
         control_refuse(request, 405, "%s does not support %s", request->path, request->method);
-    } else {
+    } else if (!refuse_types(route, request)) {
         char *name = mem_strndup((const char *)in_path.data, in_path.len);
         request->logged = !(route->flags & UNLOGGED) && strcmp(route->method, "GET") != 0;
         route->handle(control, request, name);

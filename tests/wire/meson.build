@@ -34,6 +34,7 @@ client_tests = {
   'commands/cli_text': 300,
   'commands/console': 300,
   'commands/console_page': 300,
+  'commands/control_api': 120,
   'commands/full_disk': 120,
   'commands/mirror': 300,
   'commands/top': 300,
