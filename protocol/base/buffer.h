@@ -71,7 +71,6 @@ struct buffer *buffer_ref(struct buffer *buffer);
  * NULL. */
 void buffer_unref(struct buffer *buffer);
 
-/* Return the bytes in use. */
 static inline struct bytes buffer_bytes(const struct buffer *buffer)
 {
     return bytes_of(buffer->data, buffer->len);

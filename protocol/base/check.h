@@ -2,9 +2,9 @@
  * check.h - CHECK, for conditions that only a bug in the program can violate, and compiler
  * attributes.
  *
- * CHECK is also active in production: it reports the expression and ends the process; in a program
- * only the broker (scope.h). Input from outside of the program must never make a CHECK fail.
- * Functions report such errors by returning 0 or -errno.
+ * CHECK is also active in production: it reports the expression and ends the process. If the
+ * broker is embedded in a program, it ends only the broker (scope.h). Bad input must never make a
+ * CHECK fail: functions report it by returning -errno.
  */
 #ifndef BASE_CHECK_H
 #define BASE_CHECK_H
@@ -17,7 +17,7 @@
 #define PRINTF_LIKE(format_index, first_index)                                                     \
     __attribute__((format(printf, format_index, first_index)))
 
-/* Print "FILE:LINE: check failed: TEXT" and abort, or let the broker of this thread fail. */
+/* Print "FILE:LINE: check failed: TEXT" and abort. In an embedded broker, fail its scope. */
 NORETURN void check_failed(const char *file, int line, const char *text);
 
 #define CHECK(expression)                                                                          \

@@ -4,7 +4,7 @@
  * integers are 0 and all byte ranges are null. So decode everything first, and then check `bad`
  * once.
  *
- * The functions out_* encode the same integers.
+ * The functions out_* encode the same integers. cursor_sized.h adds texts and lists.
  */
 #ifndef PROTOCOL_BASE_CURSOR_H
 #define PROTOCOL_BASE_CURSOR_H

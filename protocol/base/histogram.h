@@ -12,7 +12,7 @@
 enum { HISTOGRAM_LIMITS = 16 };
 
 struct histogram {
-    /* counts[i]: times up to limit i and above the limit before it. The last one: longer times. */
+    /* counts[i] has the times above limit i - 1 and up to limit i; the last has all longer ones. */
     uint64_t counts[HISTOGRAM_LIMITS + 1];
     uint64_t sum_ns;
 };

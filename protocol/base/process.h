@@ -1,4 +1,4 @@
-/* process.h - copes with what a program has done to the process that it shares with a broker. */
+/* process.h - handles closed standard files and locked memory in a program that embeds a broker. */
 #ifndef BASE_PROCESS_H
 #define BASE_PROCESS_H
 

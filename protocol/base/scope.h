@@ -24,7 +24,7 @@
 #include "protocol/base/list.h"
 
 enum {
-    SCOPE_HEAPS = 8, /* lists of memory, so that threads seldom wait for each other */
+    SCOPE_HEAPS = 8, /* several lists of allocations reduce lock contention */
     SCOPE_FILES_MAX = 1 << 20,
     SCOPE_TEXT_SIZE = 200,
 };
@@ -39,14 +39,14 @@ struct scope {
     /* Called on the thread that fails, once. It must not allocate memory. May be NULL. */
     void (*failing)(struct scope *scope);
     atomic_bool failed;
-    atomic_flag claimed;        /* a thread fills the next two members */
-    bool out_of_memory;         /* why it has failed; valid after `failed` */
-    char text[SCOPE_TEXT_SIZE]; /* the same in words */
+    atomic_flag claimed;        /* set by the thread that writes the next two members */
+    bool out_of_memory;         /* the cause of the failure; valid once `failed` is set */
+    char text[SCOPE_TEXT_SIZE]; /* the cause as a message */
     atomic_uint threads;
     struct scope_heap heaps[SCOPE_HEAPS];
-    atomic_uint_fast64_t *files; /* a bit for each open file; NULL: they are not listed */
+    atomic_uint_fast64_t *files; /* a bit for each open file; NULL: files are not tracked */
     pthread_mutex_t lock;
-    struct list resources; /* mappings and so on; protected by `lock` */
+    struct list resources; /* mappings, objects, child processes; protected by `lock` */
 };
 
 /* The scope of a thread, and the memory list that it uses. */
@@ -73,7 +73,7 @@ void scope_done(struct scope *scope);
 void scope_enter(struct scope *scope);
 /* Call a function. Returns whether it has returned; false: the scope has failed. */
 bool scope_call(void (*call)(void *context), void *context);
-/* The same for another scope than that of the thread. */
+/* Call a function as scope_call does, but in the given scope. */
 bool scope_call_in(struct scope *scope, void (*call)(void *context), void *context);
 /* If the scope of this thread has failed, return from scope_call. */
 void scope_check(void);
@@ -111,22 +111,22 @@ static inline void scope_end(const struct scope_guard *guard)
     scope_thread.heap = guard->heap;
 }
 
-/* Add an open file to the scope of this thread, and remove it. Call the second one before close. */
+/* Register an open file with the scope of this thread, and unregister it before close. */
 void scope_file_opened(int fd);
 void scope_file_closing(int fd);
-/* The same for a mapping. Returns 0 or -ENOMEM. */
+/* Register and unregister a mapping. Returns 0 or -ENOMEM. */
 int scope_mapped(void *address, size_t size) MUST_CHECK;
 void scope_unmapping(const void *address);
-/* The same for an object of another library, which `end` frees. */
+/* Register an object of another library, which `end` frees. */
 int scope_hold(void *object, void (*end)(void *object)) MUST_CHECK;
 void scope_let_go(const void *object);
-/* The same for a child process: call these functions after its start and before waitpid. */
+/* Register a child process after its start, and unregister it before waitpid. */
 int scope_child_started(pid_t child) MUST_CHECK;
 void scope_child_ended(pid_t child);
 
 /* ---- mem.c ---- */
 
-/* Let memory stay when the scope is freed. Accepts NULL. */
+/* Detach an allocation from its scope, so that it survives scope_free. Accepts NULL. */
 void mem_keep(void *pointer);
 /* Free all memory in a list of a scope. */
 void mem_free_heap(struct scope_heap *heap);

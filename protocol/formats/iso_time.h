@@ -13,7 +13,7 @@ enum { ISO_TIME_SIZE_MAX = 40, ISO_MS_PER_DAY = 24 * 60 * 60 * 1000 };
 
 struct iso_time {
     int64_t ms;
-    int32_t ns; /* the rest, from 0 to 999999 */
+    int32_t ns; /* nanoseconds within the millisecond */
 };
 
 struct iso_date {

@@ -13,7 +13,7 @@ struct nearest {
     const char *wanted;
     const char *best; /* the most similar name so far; NULL: none is similar */
     size_t best_distance;
-    char copy[NEAREST_NAME_MAX + 1]; /* of `best`, if nearest_offer_bytes has offered it */
+    char copy[NEAREST_NAME_MAX + 1]; /* holds `best` if it came from nearest_offer_bytes */
 };
 
 /* Start to look for the known name that is most similar to `wanted`, which must stay valid until
@@ -25,7 +25,7 @@ void nearest_init(struct nearest *nearest, const char *wanted);
  * counts as one change, and so does a difference in letter case only. If `name` starts with
  * `wanted`, and `wanted` has at least three characters, the rest of `name` counts as one change. */
 void nearest_offer(struct nearest *nearest, const char *name);
-/* The same, and keep a copy of the name if it becomes the best one. */
+/* Do the same, and keep a copy of the name if it becomes the best one. */
 void nearest_offer_bytes(struct nearest *nearest, struct bytes name);
 
 /* Return how many changes turn one name into the other, ignoring letter case; SIZE_MAX if a name is

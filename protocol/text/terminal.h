@@ -1,9 +1,9 @@
 /*
  * terminal.h - all output of the programs on standard output and standard error.
  *
- * Records, names and the errors of servers are texts of other people. In a message they must not
- * send commands to a terminal, nor reorder the line. A program checks for errors of stdout with
- * terminal_flush at its end.
+ * Records, names and the errors of servers are untrusted text. In a message they must not send
+ * commands to a terminal or reorder the line. Before it exits, a program calls terminal_flush to
+ * check for errors of stdout.
  */
 #ifndef PROTOCOL_TEXT_TERMINAL_H
 #define PROTOCOL_TEXT_TERMINAL_H

@@ -38,7 +38,7 @@ void texts_done(struct texts *texts);
 enum option_kind {
     OPTION_SWITCH,  /* bool */
     OPTION_TEXT,    /* const char *, borrowed from argv or the table; the last use counts */
-    OPTION_INTEGER, /* int64_t from min to max */
+    OPTION_INTEGER, /* int64_t from min to max; SECONDS, BYTES and MIB may have a unit */
     OPTION_TEXTS,   /* struct texts; each use of the option adds a value */
 };
 
