@@ -142,7 +142,7 @@ static bool remove_expired(void *context, struct bytes key, struct bytes value, 
 {
     struct removal *removal = context;
     struct delegation_token token;
-    /* Keep a token that has expired only because the clock was set: it may be set back. */
+    /* Keep a token that has expired only because the clock jumped: the clock may be corrected. */
     if (delegation_token_decode(value, &token) &&
         delegation_token_has_expired(&token, removal->now_ms) &&
         storage_age_ms(removal->storage, token.issued_ms) >= token.expires_ms - token.issued_ms)

@@ -80,8 +80,8 @@ static const struct route routes[] = {
         "Cause a fault, for tests." },
 };
 
-/* Return the name in `path`, which is empty if the pattern has none; or null if the path does not
- * match. */
+/* Return the part of `path` that NAME or ID stands for; it is empty for a pattern without them.
+ * Returns null bytes if the path does not match. */
 static struct bytes match(const struct route *route, const char *path)
 {
     const char *word = route->pattern + strcspn(route->pattern, "ABCDEFGHIJKLMNOPQRSTUVWXYZ");

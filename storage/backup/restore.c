@@ -108,7 +108,7 @@ static int open_directory(struct restore *restore)
 
 /* ---- step 1: the copy ------------------------------------------------------------------------ */
 
-/* Handle the result of a verification, and free `why`. */
+/* Report a failed verification, and free `why`. Returns `status`, or 0 for an accepted loss. */
 static int judge(const struct restore *restore, int status, char *why)
 {
     const struct restore_config *config = restore->config;

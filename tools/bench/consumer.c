@@ -74,7 +74,7 @@ static bool is_intact(const struct batch_view *batch, struct bytes records)
     return record_reader_end(&reader) == 0 && batch_check(batch) == BATCH_OK;
 }
 
-/* Read the time at which a batch was due. Returns false if this run has not produced the batch. */
+/* Read the time at which a batch was due. Returns false for a batch of another producer. */
 static bool read_stamp(const struct bench *bench, struct bytes records, int64_t *ret_due)
 {
     const uint8_t *at = records.data;

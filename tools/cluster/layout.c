@@ -147,7 +147,7 @@ static int check_at_start(const struct job_processor *processor)
     return EXIT_USAGE;
 }
 
-/* Create the outputs that are internal topics, or the others. */
+/* Create the internal topics among the outputs; without `internals`, create the other outputs. */
 static int open_outputs(
     struct session *session, struct job_processor *processor, bool internals, int32_t partitions)
 {

@@ -21,7 +21,6 @@ char *declaration_topic(const char *text)
     return topic;
 }
 
-/* Find the property that names the topic. */
 static const struct sql_property *topic_property(const struct sql_statement *statement)
 {
     for (size_t i = 0; i < statement->property_count; i++) {

@@ -3,7 +3,7 @@
 
 #include "processors/sql/language/words.h"
 
-/* The queries around the current one, whose WITH has names of their own. */
+/* A query and the queries around it. The WITH of each can define names. */
 struct scope {
     const struct scope *outer;
     const struct sql_query *query;
