@@ -151,7 +151,7 @@ def routes(program: str) -> str:
         status, *members = text_of(response).split()
         return [code(f"{method} {pattern}"), prose(text_of(purpose)), ", ".join(map(code, text_of(body).split())),
                 status, ", ".join(map(code, members))]
-    rows = found_all(ROUTE, (ROOT / "broker" / "control" / "routes.c").read_text(), r'^    { "')
+    rows = found_all(ROUTE, (ROOT / "broker" / "control" / "routes.c").read_text(), r'^    { "[A-Z]')
     return table(["request", "purpose", "body", "status", "response"], (row(*found) for found in rows))
 
 
