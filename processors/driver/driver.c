@@ -32,7 +32,7 @@ struct driver *driver_create(const struct driver_config *config, char *error, si
         processor->settings = &from->settings;
         processor->declaration = from->settings.processor;
         run_add_topics(driver, processor, from);
-        if (reads_from(processor, processor)) /* this check words the error */
+        if (reads_from(processor, processor)) /* targets_check writes the error message */
             r = targets_check(
                 &from->settings, from->targets, from->target_count, error, error_size);
     }
@@ -74,7 +74,8 @@ static int refuse_topic(const struct driver *driver, const char *topic, char *er
     return -EINVAL;
 }
 
-/* Return the input that reads a topic, or else the one that is declared with its name; -1: none. */
+/* Return the index of the input that reads `topic`. If there is none, look for an input that was
+ * declared with this name and then renamed by a setting. Returns -1 if both fail. */
 static int find_input(const struct task_settings *settings, const char *topic)
 {
     for (size_t i = 0; i < settings->input_count; i++) {

@@ -38,7 +38,7 @@ struct driver_config {
     const char *name;            /* selects the processors: see selection_init */
     const char *const *settings; /* KEY=VALUE; each processor gets those that it declares */
     size_t setting_count;
-    /* of each topic, unless an output declares another number; 0: as many as the records name */
+    /* Partitions per topic, unless an output declares a number; 0: as many as the records need */
     int32_t partitions;
     size_t commit_records; /* commit after at least this many records; 0 is like 1 */
     bool live;             /* the input has not ended: leave the last windows open */
@@ -60,32 +60,33 @@ void driver_destroy(struct driver *driver);
 struct driver_input {
     const char *topic; /* as declared, or as the settings name it; NULL: the only input */
     int32_t partition; /* -1: chosen by the key, or in turn if there is no key */
-    int64_t offset;    /* -1: the next one. Offsets that don't rise are ignored. */
+    int64_t offset;    /* -1, or not above the previous offset: use the next offset */
     uint64_t tag;      /* returned in driver_failure */
 };
-/* Add a copy of an input record. Returns 0, or -EINVAL with a message in `error`. */
+/* Add a copy of an input record. Returns 0, or -EINVAL or -E2BIG with a message in `error`. */
 int driver_add(struct driver *driver, const struct driver_input *input,
     const struct record_view *record, char *error, size_t error_size) MUST_CHECK;
 
-/* Return the topic with this index among those that the processors read but do not write (`input`),
- * or among those that they write for others, except for dead letters; NULL after the last one. */
+/* Return the name of topic number `index`, or NULL after the last one. With `input`, count the
+ * topics that the processors read but do not write. Otherwise count their outputs, without internal
+ * topics and dead-letter topics. */
 const char *driver_topic(const struct driver *driver, bool input, size_t index);
-/* Set the number of partitions of such a topic, in place of driver_config.partitions. Call it
- * before driver_run. */
+/* Set the number of partitions of a topic that driver_topic returns. This overrides
+ * driver_config.partitions. Call it before driver_run. */
 void driver_set_partitions(struct driver *driver, const char *topic, int32_t partitions);
 
 /* Why driver_run has failed. */
 struct driver_failure {
     const char *processor;
     const char *reason;
-    uint64_t tag; /* of the record at which the processor has failed, or DRIVER_NO_TAG */
+    uint64_t tag; /* tag of the record that caused the failure, or DRIVER_NO_TAG */
 };
 /* Process all records. Returns 0, or -ECANCELED if a processor has failed; *ret then says why, and
  * is valid as long as the driver. Call it once. */
 int driver_run(struct driver *driver, struct driver_failure *ret) MUST_CHECK;
 
-/* In a signal handler during driver_run: return the name of the callback that is running, or NULL.
- * *ret_tag is the tag of the record that the plugin has taken last, or DRIVER_NO_TAG. */
+/* Return the name of the running callback, or NULL. This is meant for a signal handler during
+ * driver_run. *ret_tag is the tag of the last record that the plugin took, or DRIVER_NO_TAG. */
 const char *driver_running(const struct driver *driver, uint64_t *ret_tag);
 
 /* The counters of a processor: the sums of all its tasks. */

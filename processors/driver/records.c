@@ -13,7 +13,8 @@ struct listed_record *records_add(struct driver_records *records, const struct r
     batch_builder_begin(&records->builder, &options);
     if (batch_builder_append(&records->builder, record))
         return NULL;
-    /* out_add doubles the memory, while batch_builder_finish allocates only what it needs. */
+    /* Reserve with out_add, which doubles the capacity. batch_builder_finish grows it only just
+     * enough. */
     (void)out_add(&records->bytes, batch_builder_size(&records->builder));
     records->bytes.len = at;
     if (batch_builder_finish(&records->builder, NULL, &records->bytes))

@@ -30,7 +30,7 @@ struct listed_record {
     uint16_t input;    /* index in mr_processor.inputs */
     bool keyed;        /* its key is not null */
     bool first;        /* it arrives before all others, whatever its time */
-    bool timed;        /* the caller has set `time`; its log has such records only */
+    bool timed;        /* the caller has set `time`, as for all records of this log */
 };
 
 /* A zeroed struct is valid and empty. */
@@ -52,8 +52,9 @@ struct record_log {
     size_t unconfirmed; /* 1 + index of its last record if the timestamp is unconfirmed; or 0 */
 };
 
-/* Set `time` of all records, and sort them. jump_max is the setting time.jump.max. If the last
- * timestamp of a log is unconfirmed, it counts unless it is after `latest`. */
+/* Set `time` of all records, and sort them. jump_max is the setting time.jump.max. The last record
+ * of a log has no successor that could confirm its timestamp (partition_clock.h). Such a timestamp
+ * is accepted unless it is after `latest`. */
 void records_order(
     struct driver_records *records, size_t log_count, int64_t jump_max, int64_t latest);
 void records_done(struct driver_records *records);

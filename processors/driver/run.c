@@ -107,7 +107,8 @@ static void place_records(struct run_processor *processor)
     }
 }
 
-/* Choose the offset of each record. They keep those that they have, as far as these rise. */
+/* Choose the offset of each record. A record keeps its given offset if that is above the previous
+ * offset in its log. */
 static void number_records(struct run_processor *processor)
 {
     for (size_t i = 0; i < processor->records.count; i++) {
@@ -191,7 +192,7 @@ static void add_chunk(struct driver *driver, struct run_log *log)
     task_loop_add_chunk(log->loop, log->slot, (struct task_chunk){ buffer, log->chunk_end });
 }
 
-/* Call the timers of the wall clock that are due until this time. */
+/* Fire the plugin's wall-clock timers that are due at or before `until`. */
 static int call_wall_timers(struct driver *driver, struct run_processor *processor, int64_t until)
 {
     int r = 0;
@@ -210,7 +211,7 @@ static int call_wall_timers(struct driver *driver, struct run_processor *process
     return r;
 }
 
-/* Set the time of the internal topics: no later record belongs to a time before it. */
+/* Tell the tasks that no further record of their internal inputs has a time before `time`. */
 static void set_internal_time(const struct run_processor *processor, int64_t time)
 {
     for (size_t i = 0; i < processor->settings->input_count; i++) {
@@ -254,7 +255,8 @@ static void follow_newest_inputs(struct task_loop *loop)
         loop->request->inputs[i].active = task_input_clock(loop->task, i).time == newest;
 }
 
-/* After the last record, close all windows; if more records may come, those that have passed. */
+/* Close the windows after the last record. If more records may come (config.live), close only the
+ * windows whose end has passed. */
 static int end_input(struct driver *driver, struct run_processor *processor, struct task_loop *loop)
 {
     int r;
@@ -268,8 +270,8 @@ static int end_input(struct driver *driver, struct run_processor *processor, str
     return r;
 }
 
-/* Return the end of the group of records that begins at index `from`: the records of a millisecond,
- * and more until there are commit_records. */
+/* Return the end of the group of records that begins at index `from`. A group has at least
+ * commit_records records, if that many are left, and never splits a millisecond. */
 static size_t find_group_end(
     const struct driver *driver, const struct driver_records *records, size_t from)
 {

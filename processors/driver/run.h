@@ -13,7 +13,7 @@ struct run_topic {
     int32_t partitions; /* 0: not known yet */
     int64_t *ends;      /* the next offset of each partition, once a processor has written */
     bool written;       /* it is an output */
-    bool internal;      /* it is an internal topic whose readers run, too */
+    bool internal;      /* an internal topic whose readers also run in this driver */
     struct run_reader {
         struct run_processor *processor;
         uint16_t input;
@@ -23,11 +23,11 @@ struct run_topic {
 
 /* An input partition. */
 struct run_log {
-    struct task_loop *loop; /* of the task that reads it */
+    struct task_loop *loop; /* the loop of the task that reads this partition */
     size_t slot;            /* index of the task's input */
     int64_t next_offset;
     struct out chunk;  /* the records that the task gets next */
-    int64_t chunk_end; /* the offset after the last one */
+    int64_t chunk_end; /* the offset after the last record in `chunk` */
 };
 
 struct run_input {
