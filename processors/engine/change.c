@@ -1,9 +1,9 @@
 /*
- * Changes of processors. See struct change and its phases in engine.h.
+ * Loads, restarts and unloads processors. See struct change and its phases in engine.h.
  *
  *  1. Open the new processors and try them (processor_open.c), until all of them are READY.
- *  2. Stop the processors that leave, and those that only start again. They commit what they have
- *     done.
+ *  2. Stop the processors that leave (are unloaded or replaced), and those that restart. They
+ *     commit what they have done.
  *  3. Move the state of processors that get more tasks (rescale.h).
  *  4. Commit one write batch. It creates the missing topics of the processors that stay, and stores
  *     their registrations, from which a restart loads them. It deletes the registrations of the
@@ -104,7 +104,7 @@ static void change_end(struct change *change, int status, const char *name)
     processors_check_stopped(owner);
 }
 
-/* Leave a processor as it was before the change, if possible. */
+/* Return a processor to its state before the failed change, if possible. */
 static void undo_one(const struct change *change, struct processor *processor)
 {
     struct processors *owner = processor->owner;
@@ -139,7 +139,7 @@ static void change_undo(struct change *change)
 
 /* ---- the commit ------------------------------------------------------------------------------ */
 
-/* Return whether a processor of this name stays. */
+/* Return whether a processor of this name will still be loaded after the change. */
 static bool change_keeps(const struct change *change, const char *name)
 {
     change_foreach (change, p) {
@@ -178,8 +178,8 @@ static void change_committed(struct write_batch *writes)
     mem_free(name);
 }
 
-/* Add the missing topics and the registration of a processor that stays. Its outputs are already
- * added. */
+/* Add the missing topics and the registration of a processor that stays loaded to `writes`. The
+ * caller has already added its output topics. */
 static int build_staying(struct write_batch *writes, struct processor *processor)
 {
     const struct processors_load *load = processor->change->load;
@@ -225,7 +225,7 @@ static int build_leaving(struct change *change, struct processor *processor)
 
 static int change_build(struct change *change)
 {
-    const char *instance = NULL; /* of a new module with several processors */
+    const char *instance = NULL; /* set if the change loads several processors */
     size_t added = 0;
     int r = 0;
     write_batch_init(&change->writes, change_committed);
@@ -286,7 +286,7 @@ void change_space_available(struct change *change)
 
 /* ---- before the commit ----------------------------------------------------------------------- */
 
-/* Return whether a processor of the change is being opened, tried or stopped, or waits for this. */
+/* Return whether a processor of the change is still queued, opening, trying, stopping or moving. */
 static bool change_is_busy(const struct change *change)
 {
     change_foreach (change, p) {
@@ -298,7 +298,7 @@ static bool change_is_busy(const struct change *change)
     return false;
 }
 
-/* Add the processors that the new ones replace to the change. */
+/* Find the loaded processors that the new ones replace, and add them to the change as leaving. */
 static void change_take_replaced(struct change *change)
 {
     list_foreach (node, &change->owner->processors) {
@@ -334,7 +334,7 @@ static void check_partitions(struct change *change)
     }
 }
 
-/* The new processors are READY: stop those that run. */
+/* End CHANGE_OPENING, when the new processors are READY: stop the change's running processors. */
 static void end_opening(struct change *change)
 {
     if (change->load && !change->unload)
@@ -349,7 +349,7 @@ static void end_opening(struct change *change)
     }
 }
 
-/* All processors are READY: move their state where this is due. */
+/* End CHANGE_STOPPING, when all processors are READY: begin the state moves that are due. */
 static void end_stopping(struct change *change)
 {
     check_partitions(change);
@@ -368,7 +368,7 @@ static void end_moving(struct change *change)
     change->phase = CHANGE_PREPARED;
 }
 
-/* Give up the work that a failed change, or one that unloads, does not need. */
+/* Skip opening files if the change has failed or unloads. Cancel state moves if it has failed. */
 static void cancel_needless_work(struct change *change)
 {
     change_foreach (change, p) {

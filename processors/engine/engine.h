@@ -31,7 +31,7 @@ struct processors {
     struct runs runs;
     struct list rewinds;         /* struct processors_rewind */
     struct list rescale_commits; /* struct rescale_commit */
-    /* requests refused at once; refused_timer calls their `done` */
+    /* Requests that were refused at once. refused_timer calls their `done` callbacks. */
     struct list refused_loads, refused_unloads;
     bool stopping, timed_out;
     void (*stop_done)(void *context, int status);
@@ -58,8 +58,9 @@ struct processor_worker {
     struct work *thread;
     struct worker_process *process; /* runs the plugin; NULL: the thread runs it */
     struct runner *globals;         /* reads the global tables: see globals.h; or NULL */
-    /* Runners that restore their state, those with unprocessed input in `restoring_first`. Only one
-     * of them uses the thread at a time: `restorer`, or NULL. See runner_restore.c. */
+    /* Queues of the runners that are restoring their state. Runners with unprocessed input are in
+     * `restoring_first`. Only one runner, `restorer` (or NULL), uses the thread at a time. See
+     * runner_restore.c. */
     struct list restoring_first, restoring;
     struct runner *restorer;
 };
@@ -69,7 +70,7 @@ enum processor_state {
     PROCESSOR_OPENING,  /* the work pool opens its file */
     PROCESSOR_TRYING,   /* the worker thread calls the plugin's `create` for the first time */
     PROCESSOR_READY,    /* has no runners; waits until its change is committed */
-    PROCESSOR_RUNNING,  /* has runners; each has a state of its own */
+    PROCESSOR_RUNNING,  /* has runners; see enum runner_state for their states */
     PROCESSOR_FAILED,   /* has no runners; `reason` says why */
     PROCESSOR_STOPPING, /* its runners are stopping */
     PROCESSOR_MOVING,   /* has no runners; its state moves to more tasks (repartition.h) */
@@ -80,7 +81,7 @@ enum change_phase {
     CHANGE_OPENING,    /* the new processors are opened and tried */
     CHANGE_STOPPING,   /* the processors that run are stopping */
     CHANGE_MOVING,     /* state moves to more tasks */
-    CHANGE_PREPARED,   /* nothing: it is committed at once */
+    CHANGE_PREPARED,   /* waits for nothing: the commit follows at once */
     CHANGE_RING_FULL,  /* storage has refused `writes` with -EAGAIN: see change_space_available */
     CHANGE_COMMITTING, /* log_commit has accepted `writes` */
 };
@@ -93,8 +94,8 @@ struct change {
     struct processors_load *load;     /* the request to load the processors, or NULL */
     struct processors_unload *unload; /* the request to unload them, or NULL */
     bool forget;                      /* also delete the state of the processors that leave */
-    bool keep_dead_letters;           /* but not dead-letter topics that have records */
-    char *instance; /* the instance that `unload` names; NULL: it names one processor of several */
+    bool keep_dead_letters;           /* with `forget`: keep non-empty dead-letter topics */
+    char *instance; /* the instance to unload; NULL if only one of its processors is unloaded */
     int status;     /* not 0: the change has failed, and `reason` says why */
     char reason[PROCESSORS_ERROR_SIZE];
     enum change_phase phase;
@@ -107,8 +108,8 @@ struct processor {
     struct processors *owner;
     enum processor_state state;
     char *name; /* given to processors_load or declared in the file; NULL until it is known */
-    /* The name under which its module was loaded. If the module has only this processor: `name`.
-     * NULL until it is known. */
+    /* The name under which the processor's module was loaded. It equals `name` if the module has
+     * only this processor. NULL until it is known. */
     char *instance;
     char *file;             /* as given to processors_load */
     char *copy;             /* name of the plugin's private copy in plugin_dir; NULL: open `file` */
@@ -141,7 +142,7 @@ struct processor {
     size_t runner_count, runners_left; /* runners_left: how many have not stopped yet */
     int32_t task_count;                /* how many runners were started */
     struct rescale *rescale;           /* see rescale.h; or NULL */
-    struct change *change;             /* the change that it is part of, or NULL */
+    struct change *change;             /* the load, restart or unload in progress, or NULL */
     bool leaving;                      /* it is freed when the change is committed */
 };
 
@@ -154,11 +155,12 @@ void processor_free(struct processor *processor);
 /* Open the file of the next queued processor, unless the work pool is still opening another
  * file. */
 void processor_open_next(struct processors *owner);
-/* Stop the runners. Then continue the processor's change or, if it has none, leave it FAILED. */
+/* Stop the runners. When all have stopped, call change_advance if the processor is part of a
+ * change. Otherwise the processor becomes FAILED. */
 void processor_stop(struct processor *processor);
 /* Called when a runner is FINISHED. */
 void processor_runner_finished(struct processor *processor);
-/* Count one more runner as stopped. See processor_stop. */
+/* Note that a runner has stopped. The last such call completes processor_stop. */
 void processor_runner_stopped(struct processor *processor);
 /* Return the number of processors, including those that are being loaded. */
 size_t processors_count(const struct processors *processors);
@@ -175,9 +177,9 @@ struct change *change_create(struct processors *owner);
 void change_add(struct change *change, struct processor *processor, bool leaving);
 /* Continue a change after the state of one of its processors has changed. */
 void change_advance(struct change *change);
-/* Let the change fail. The first call sets the reason. */
+/* Mark the change as failed. Only the first call sets the status and the reason. */
 void change_fail(struct change *change, int status, const char *format, ...) PRINTF_LIKE(3, 4);
-/* Unload the processors that the change is loading. Returns false if it is too late. */
+/* Turn a change that is loading processors into an unload. Returns false if it is too late. */
 bool change_cancel(struct change *change, struct processors_unload *unload);
 /* Retry the commit if storage has refused it with -EAGAIN. */
 void change_space_available(struct change *change);
@@ -188,18 +190,19 @@ void change_free(struct change *change);
 
 /* Start the thread of a worker. Returns 0 or -errno. */
 int processor_start_worker(struct processor *processor, struct processor_worker *worker) MUST_CHECK;
-/* Start or end workers until there are as many as the setting `workers` says, but not more than
- * tasks. No job may be running. If one can't start, logs a warning; the others do its work. */
+/* Start or end workers until their number equals the setting `workers`, but at most `tasks`. Call
+ * it only while no job is running. If a worker can't start, a warning is logged and the remaining
+ * workers run all tasks. */
 void processor_set_workers(struct processor *processor, size_t tasks);
 void processor_free_workers(struct processor *processor);
 /* Return the worker that runs the jobs of a task. */
 struct processor_worker *processor_worker(
     const struct processor *processor, const struct task *task);
-/* On the thread of the task's worker: run a job. */
+/* Run a job of the task. Call it on the thread of the task's worker. */
 void processor_run_task(struct processor *processor, struct task *task, enum task_job job);
 /* Return the memory for record batches that the task will read, or NULL if any memory will do. */
 struct buffer_pool *processor_buffers(const struct processor *processor, const struct task *task);
-/* Free this memory, unless tasks use it. */
+/* Free the memory of processor_buffers, unless a task still uses it. */
 void processor_trim_buffers(const struct processor *processor, const struct task *task);
 /* Return a number that changes while the plugin makes progress in the running job of the task.
  * *ret_callback is the running callback (enum task_callback). */

@@ -1,6 +1,6 @@
 /*
- * Remembers the parts of a module with several processors, so that `process unload --forget` can
- * delete all its state, also when some of it is no longer loaded.
+ * Stores the parts (processors and private topics) of a module with several processors. With this
+ * list, `process unload --forget` can also delete the state of parts that are no longer loaded.
  *
  * The parts are the value of STORE_TASK under the key "/<instance>". (The keys of checkpoints begin
  * with the name of a processor, which has no slash.) The value is
@@ -20,7 +20,7 @@ static char *parts_key(const char *instance)
     return mem_printf("/%s", instance);
 }
 
-/* Return the stored parts of an instance, after the version. Sets `bad` if there are none. */
+/* Return a cursor over the stored parts, after the version byte. It is `bad` if none are stored. */
 static struct cursor stored_parts(const struct processors *owner, const char *instance)
 {
     char *key = parts_key(instance);

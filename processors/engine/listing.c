@@ -34,8 +34,8 @@ static void list_metrics(struct listing *listing, const struct runner *runner)
     }
 }
 
-/* Add a position. The processor reads only up to `stop_at`. The topic may have been deleted; then
- * its lag is not known. */
+/* Add the position in one partition to the listing. The processor reads only up to `stop_at`. If
+ * the topic was deleted, the partition's lag is unknown and counts as 0. */
 static void list_position(struct listing *listing, const struct storage *storage,
     const struct uuid *topic_id, const char *name, int32_t partition, int64_t position,
     int64_t stop_at)
@@ -79,7 +79,7 @@ static void list_failure(struct listing *listing, const struct runner *runner)
 /* Return the position up to which all records are processed and committed. */
 static int64_t committed_position(const struct runner *runner, const struct runner_input *input)
 {
-    /* Of an internal topic, the task does not pass the watermark messages at the end. */
+    /* The task's position does not move past watermark messages at the end of an internal topic. */
     bool done = input->writers && runner->commit == COMMIT_IDLE && runner_is_consumed(input);
     return done ? input->next_offset : input->committed;
 }

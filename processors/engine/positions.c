@@ -2,8 +2,7 @@
  * Decides where the tasks of a processor begin to read their inputs, and where a bounded run stops.
  *
  * A task reads its positions from its checkpoint. So loading a processor writes the first
- * checkpoint of each task, unless the task is to read everything from the start, as it does without
- * one.
+ * checkpoint of each task. A task that reads everything from the start needs no checkpoint.
  */
 #include "processors/engine/positions.h"
 
@@ -34,14 +33,14 @@ struct task_checkpoint_input positions_start(const struct processor *processor,
     start.topic = log->topic->id;
     start.partition = log->partition;
     start.first_end = log->last_stable_offset; /* for MR_IN_FIRST */
-    if (processor->bounded)                    /* the partition is newer than the run */
+    if (processor->bounded)                    /* the partition was added after the run began */
         start.stop_at = start.position;
     return start;
 }
 
 /* Return where a task without state begins to read a partition. A table is always read from its
- * start, because the task needs all of its rows. An internal topic has nothing that the processor
- * before it does not write again. */
+ * start, because the task needs all of its rows. After a rewind, an internal topic is read from its
+ * end, because the upstream processor writes its records again. */
 static int64_t first_position(
     const struct processor *processor, size_t input, const struct log *log)
 {
@@ -56,8 +55,9 @@ static int64_t first_position(
     return settings->start_latest ? log->high_watermark : log->start_offset;
 }
 
-/* Replace the inputs of the checkpoint by those that the task will read. `first`: the task has no
- * state. An input that does not exist yet is left out: the task will read it from its start. */
+/* Replace the checkpoint's inputs with the partitions that the task will read. `first` means that
+ * the task has no state. A topic that does not exist yet is left out, so the task will read it from
+ * its start. */
 static void set_inputs(
     const struct processor *processor, int32_t task, bool first, struct task_checkpoint *checkpoint)
 {
@@ -69,7 +69,7 @@ static void set_inputs(
         const struct topic *topic =
             storage_topic(processor->owner->storage, bytes_text(settings->inputs[i]));
         if (settings->processor->inputs[i]->role == MR_IN_GLOBAL)
-            continue; /* no checkpoint has its position */
+            continue; /* checkpoints have no positions for global tables */
         for (int32_t p = 0; topic && p < topic->log_count; p++) {
             const struct log *log = topic->logs[p];
             if (!processor_task_reads(processor, tasks, task, log))
@@ -150,7 +150,7 @@ static int empty_changelogs(const struct processor *processor, struct write_batc
     return r;
 }
 
-/* A checkpoint without stores lets them start empty, at the ends of their changelogs. */
+/* The new checkpoints list no stores, so each store starts empty, at the end of its changelog. */
 int positions_rewind(const struct processor *processor, struct write_batch *writes)
 {
     char *prefix = mem_printf("%s/", processor->name);

@@ -8,15 +8,15 @@
  * starts as the setting `start` says. If the run is bounded, it stops at the current ends of the
  * inputs. */
 void positions_add(const struct processor *processor, struct write_batch *writes);
-/* Add new checkpoints to `writes`, without state, at the positions that the request of the
- * processor's change asks for. Deletes the old state. */
+/* Delete the processor's state, and add new checkpoints to `writes`. Their positions are those that
+ * the rewind request (processor->change->load->rewind) asks for. */
 int positions_rewind(const struct processor *processor, struct write_batch *writes) MUST_CHECK;
 /* Add the checkpoint of a task to `writes`. */
 void positions_put(const struct processor *processor, int32_t task,
     const struct task_checkpoint *checkpoint, struct write_batch *writes);
-/* Return where to begin to read a partition: at the position in the checkpoint or, if it has none
- * for this partition and topic id, at the start. So if a partition is added later, none of its
- * records is skipped. */
+/* Return where to begin to read a partition: at its position in the checkpoint. If the checkpoint
+ * has no entry for this partition and topic id, return the start of the log. So no record of a
+ * newly added partition is skipped. */
 struct task_checkpoint_input positions_start(const struct processor *processor,
     const struct task_checkpoint *checkpoint, const struct log *log);
 

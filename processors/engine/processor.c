@@ -180,7 +180,8 @@ void processor_runner_finished(struct processor *processor)
         platform_log(processor->owner->platform, LOG_INFO,
             "processor '%s' has processed all of its input", processor->name);
     runs_changed(processor->owner);
-    /* The processors that read its internal topics may have waited for their end. */
+    /* Wake the bounded runs: readers of this processor's internal topics may wait for it to
+     * finish. */
     list_foreach (node, &processor->owner->processors) {
         const struct processor *other = list_entry(node, struct processor, link);
         for (size_t i = 0; other->bounded && i < other->runner_count; i++)

@@ -16,7 +16,7 @@
 
 /* Store the reason why a processor can't run. Returns -EINVAL. */
 int processor_refuse(struct processor *processor, const char *format, ...) PRINTF_LIKE(2, 3);
-/* Remove the settings that this processor of the module does not have. */
+/* Remove the settings that do not apply to `declaration`, one of the module's processors. */
 void processor_limit_config(struct processor *processor, const mr_processor *declaration);
 /* Add the settings of `from` that `processor` does not have. */
 void processor_keep_settings(struct processor *processor, const struct processor *from);
@@ -25,8 +25,8 @@ void processor_start(struct processor *processor);
 
 /* ---- processor_open.c ------------------------------------------------------------------------ */
 
-/* Return whether the name or the instance of one processor is also that of the other one. Then both
- * can't be loaded. */
+/* Return whether two processors clash: the name or instance name of one equals the name or instance
+ * name of the other. Such processors can't be loaded at the same time. */
 bool processor_shares_name(const struct processor *processor, const struct processor *other);
 
 /* ---- instance.c ------------------------------------------------------------------------------ */
@@ -39,11 +39,12 @@ struct instance_part {
     enum instance_part_kind kind;
     struct bytes name;
 };
-/* Call `each` for all parts of a module with several processors that was loaded under this name,
- * until it returns false. Returns false if storage has no such module. */
+/* Call `each` for every stored part of the module that was loaded as `instance`, until `each`
+ * returns false. Only modules with several processors have parts. Returns false if storage has no
+ * such module. */
 bool instance_each_part(const struct processors *owner, const char *instance,
     bool (*each)(void *context, const struct instance_part *part), void *context);
-/* Add the processors that stay, and their topics, to the stored parts of the instance. */
+/* Add the processors that the change keeps loaded, and their topics, to the instance's parts. */
 void instance_save_parts(
     const struct change *change, const char *instance, struct write_batch *writes);
 /* Delete the stored parts of the instance, and the topics among them. */
@@ -67,7 +68,7 @@ void processor_name_targets(struct processor *processor);
 void processor_free_targets(struct processor *processor);
 /* Check that no topic is used twice, and that no topic name is too long. */
 int processor_check_topics(struct processor *processor) MUST_CHECK;
-/* Return the highest number of partitions of an input. */
+/* Return the partition count of the input that has the most partitions. */
 int32_t processor_partitions(const struct processor *processor);
 /* Return the number of tasks that have written the stored state, which is the number of partitions
  * of the changelogs. Returns 0 if there is no state, or if it is about to be deleted. */
@@ -76,11 +77,12 @@ int32_t processor_stored_tasks(const struct processor *processor);
  * Return the number of tasks: 1 with MR_P_ONE_TASK, otherwise the highest number of partitions of
  * an input.
  *
- * If there is state, and an input has got k times as many partitions since, the number of tasks
+ * If n tasks have written state, and an input then grows to k·n partitions, the number of tasks
  * stays at n. Then task i reads the partitions i, i + n, i + 2n, ... Clients choose the partition
  * of a key as a hash modulo the number of partitions, and (hash mod k·n) mod n = hash mod n. So
  * each key stays with its task, also if some producers don't know the new partitions yet. While
- * rescale.h prepares the move of the state to other tasks, the number stays as well.
+ * rescale.h prepares the move of the state to other tasks, the number of tasks does not change
+ * either.
  */
 int32_t processor_task_count(const struct processor *processor);
 /* Return whether task `index` of `tasks` reads this partition of an input. */

@@ -100,7 +100,7 @@ static int refuse_choice(struct processor *processor, const char *wanted)
     return -EINVAL;
 }
 
-/* Check that at least one processor of the module has each setting. */
+/* Check that every given setting is known to at least one processor of the module. */
 static int check_keys(struct processor *processor)
 {
     const mr_module *module = processor->module;
@@ -163,8 +163,9 @@ static int choose_all(struct processor *processor)
     return 0;
 }
 
-/* Find the declaration of the processor, and set its names if they are missing. The name of a load
- * request selects one of several processors. If none has this name, all are loaded. */
+/* Find the processor's declaration in the module, and set the processor's missing names. If the
+ * module has several processors, the name in the load request selects one. If no processor has that
+ * name, all are loaded. */
 static int processor_choose_declaration(struct processor *processor)
 {
     const char *wanted = processor->declared_name ? processor->declared_name : processor->name;
@@ -243,8 +244,8 @@ static int processor_check_name(struct processor *processor, const struct proces
     return 0;
 }
 
-/* Read the configuration. A processor that replaces another one keeps the settings of that one,
- * except for those that the request sets. */
+/* Parse the settings. The processor inherits each setting of `replaced` (may be NULL) that the
+ * request does not set. */
 static int processor_read_settings(struct processor *processor, const struct processor *replaced)
 {
     for (size_t i = 0; i < processor->config_count; i++) {
@@ -282,9 +283,9 @@ static void processor_trial_run(struct work_job *job)
     processor_run_task(processor, task, TASK_END);
 }
 
-/* Let the change of a processor continue after the processor was opened and tried. `status`: 0, or
- * an error with the reason in the processor. It does not matter if a request to unload the
- * processor has come in the meantime. */
+/* Make the processor READY after it was opened and tried, and continue its change. `status` is 0,
+ * or an error that processor->reason explains. The error is ignored if a request to unload the
+ * processor has arrived in the meantime. */
 static void processor_end_opening(struct processor *processor, int status)
 {
     struct change *change = processor->change;

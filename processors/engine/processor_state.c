@@ -65,8 +65,8 @@ static bool delete_checkpoint(void *context, struct bytes key, struct bytes valu
     return deletion->status == 0;
 }
 
-/* The checkpoints name changelogs that are not declared: the file may be missing, or declare other
- * stores than it did before. */
+/* Also deletes the changelogs that only the checkpoints name: the plugin file may be missing, or
+ * may now declare other stores. */
 int processor_delete_state(const struct processor *processor, struct write_batch *writes)
 {
     struct deletion deletion = { processor->change, processor->owner->storage, writes, 0 };

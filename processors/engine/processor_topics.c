@@ -38,8 +38,8 @@ struct partition_search {
 static int32_t input_partitions(
     struct partition_search *search, const struct processor *processor, const char *name);
 
-/* Return the highest number of partitions of an input. This ends, because no processor gets records
- * that depend on its internal outputs (internal_topics_check). */
+/* Return the partition count of the input that has the most partitions. The recursion ends because
+ * internal topics form no cycle (internal_topics_check). */
 static int32_t most_partitions(struct partition_search *search, const struct processor *processor)
 {
     int32_t most = 1;
@@ -71,8 +71,8 @@ static int32_t output_partitions(
                                                : processor->owner->config.default_partitions;
 }
 
-/* Return the number of partitions of an input topic, or the number with which the change of the
- * processor creates it. */
+/* Return the partition count of an input topic. If the topic does not exist yet, return the count
+ * with which it will be created. */
 static int32_t input_partitions(
     struct partition_search *search, const struct processor *processor, const char *name)
 {
@@ -114,7 +114,7 @@ int32_t processor_stored_tasks(const struct processor *processor)
     return has_state ? least : 0;
 }
 
-/* Return whether each input that has more than `tasks` partitions has a multiple of it. */
+/* Return whether each input has at most `tasks` partitions, or a multiple of `tasks`. */
 static bool are_multiples(const struct processor *processor, int32_t tasks)
 {
     const struct task_settings *settings = &processor->settings;

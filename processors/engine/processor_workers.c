@@ -1,7 +1,8 @@
 /*
- * Starts and stops the workers of a processor. The first starts while the processor is opened,
- * and makes the first call of `create`. The others start when the number of tasks is known; their
- * worker processes start with the first job. So nothing here blocks the loop.
+ * Starts and stops the workers of a processor. The first worker starts while the processor is
+ * opened, and makes the first call of `create`. Further workers start when the number of tasks is
+ * known, and each starts its worker process only with its first job. So nothing here blocks the
+ * loop.
  */
 #include <sched.h>
 #include <string.h>
@@ -33,8 +34,9 @@ static void process_end_done(struct work_job *job)
     mem_free(container_of(job, struct process_end, job));
 }
 
-/* End a worker process. The kernel needs long to free the memory of a large process, so the work
- * pool waits for this. When the broker stops, no client has to wait. */
+/* End a worker process. The kernel takes long to free the memory of a large process, so this is
+ * done in the work pool. While the broker is stopping it is done at once, because no client can be
+ * delayed. */
 static void end_process(struct processors *owner, struct worker_process *process)
 {
     if (!process)
@@ -104,7 +106,7 @@ void processor_set_workers(struct processor *processor, size_t tasks)
     int r = 0;
     while (r == 0 && processor->worker_count < wanted)
         r = add_worker(processor);
-    for (size_t i = 0; i < processor->worker_count; i++) { /* the workers do not move any more */
+    for (size_t i = 0; i < processor->worker_count; i++) { /* the array is at its final address */
         list_init(&processor->workers[i].restoring_first);
         list_init(&processor->workers[i].restoring);
     }

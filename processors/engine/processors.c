@@ -228,8 +228,8 @@ void processors_load(struct processors *processors, struct processors_load *load
     }
 }
 
-/* Return whether a request to unload `name` means this processor: the whole instance of this name
- * or, if there is none, the processor of this name. */
+/* Return whether a request to unload `name` applies to this processor. If `instance` is true,
+ * `name` is the name of a loaded module. Otherwise it is the name of a processor. */
 static bool is_meant(const struct processor *processor, const char *name, bool instance)
 {
     const char *own = instance ? processor->instance : processor->name;
@@ -260,7 +260,7 @@ static bool add_unloaded_part(void *context, const struct instance_part *part)
     return true;
 }
 
-/* Unload the processors that `name` means. Returns false if this is not possible now. */
+/* Unload the processors that unload->name selects. Returns false if this is not possible now. */
 static bool processors_unload_all(
     struct processors *processors, struct processors_unload *unload, bool instance)
 {

@@ -61,8 +61,8 @@ struct processors_config {
  * must outlive it. */
 struct processors *processors_create(const struct processors_config *config,
     struct platform *platform, struct storage *storage, struct workers *workers);
-/* Close a file or directory to the plugins in all worker processes that start from now on. The data
- * directory is always closed. The first argument is a `struct processors`. */
+/* Forbid the plugins to read a file or directory. This applies to worker processes that start after
+ * the call. The data directory is always forbidden. `processors` is a `struct processors`. */
 void processors_hide_path(void *processors, const char *path);
 /* Load, in the background, the processors that were loaded when the broker stopped. A processor
  * that can't be loaded is listed as FAILED. Call this once, before all functions below. */
@@ -82,9 +82,9 @@ struct processors_load {
     const char *name;
     const struct setting *settings;
     size_t setting_count;
-    /* If a processor or a module is loaded under this name, stop it and replace it, keeping
-     * its settings (except for those above), its state and its positions. Without `replace`, the
-     * request fails. */
+    /* If a processor or module is already loaded under this name, stop it and replace it. Its
+     * state, its positions and the settings that `settings` does not override are kept. Without
+     * `replace`, such a request fails. */
     bool replace;
     /* Run the plugin in the broker's process instead of a worker process: faster, but if the plugin
      * crashes, the broker crashes. */
@@ -94,11 +94,11 @@ struct processors_load {
      * processors are then FINISHED or FAILED, but remain loaded. A restart of the broker continues
      * the run, but not the request. */
     bool until_end;
-    /* Refuse the request if storage has state under the names of the processors. For requests whose
-     * state is deleted afterwards. */
+    /* Refuse the request if storage already has state under the processors' names. Set this if the
+     * caller will delete the state afterwards. */
     bool no_state;
-    /* With until_end: called when the processors run. loaded_name is valid from then on. May be
-     * NULL. */
+    /* With until_end: called when the processors have started. loaded_name is valid from then on.
+     * May be NULL. */
     void (*started)(struct processors_load *load);
     void (*done)(struct processors_load *load, int status);
     /* Result. The status that `done` gets is 0 if the processor is running and its registration is
@@ -159,7 +159,7 @@ struct processors_rewind {
     const char *name; /* the name under which it was loaded; stays valid until `done` is called */
     enum rewind_to to;
     int64_t number;
-    /* settings to change; also stays valid until `done` is called */
+    /* Settings to change. They must also stay valid until `done` is called. */
     const struct setting *settings;
     size_t setting_count;
     void (*done)(struct processors_rewind *rewind, int status);
@@ -209,7 +209,7 @@ struct processors_position {
     const char *topic;
     int32_t partition;
     int64_t position; /* committed position: the next offset to be processed */
-    int64_t end;      /* last stable offset; `position` if the task has failed or stopped */
+    int64_t end;      /* last stable offset, or a bounded run's end; `position` if deleted */
 };
 
 struct processors_metric {
@@ -221,7 +221,7 @@ struct processors_info {
     const char *name;
     const char *instance; /* the name under which its module was loaded; often the same as `name` */
     const char *file;     /* as given to processors_load */
-    /* LOADING, RESTORING, RUNNING, RESTARTING, FINISHED, FAILED or STOPPING */
+    /* LOADING, RESTORING, RUNNING, RESTARTING, WAITING, MOVING, FINISHED, FAILED or STOPPING */
     const char *state;
     /* why the processor is FAILED, or why its worker process has died since the last commit;
      * otherwise NULL */
@@ -230,7 +230,7 @@ struct processors_info {
     size_t input_count, output_count;
     const struct processors_position *positions;
     size_t position_count;
-    int64_t lag; /* sum of `end - position` over all inputs; -1: there are no tasks */
+    int64_t lag; /* sum of `end - position` over all inputs; -1: unknown */
     int32_t tasks;
     int64_t watermark; /* lowest watermark of its tasks, in ms since 1970; INT64_MIN: none */
     /* Counted since the processor was first loaded. `ahead`: records whose timestamp is so far

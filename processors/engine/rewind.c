@@ -5,7 +5,7 @@
  * replace the old ones (change.c). One write batch replaces the checkpoints, deletes the
  * contents of the changelogs and stores the settings. So after a crash, either the old processors
  * continue or the new ones start. To rewind to a time, the offsets of all inputs are looked up
- * before.
+ * first.
  */
 #include "processors/engine/rewind.h"
 
@@ -37,8 +37,8 @@ static void load_done(struct processors_load *load, int status)
 
 /* ---- positions ------------------------------------------------------------------------------- */
 
-/* Return the offset at the time of the request. A partition without a lookup is newer than the
- * request, so all of its records are. */
+/* Return the offset that the lookup by time has found. A partition without a lookup was created
+ * after the request, so it is read from its start. */
 static int64_t found_offset(const struct processors_rewind *rewind, const struct log *log)
 {
     for (size_t i = 0; i < rewind->lookup_count; i++) {
@@ -116,7 +116,7 @@ static bool check(struct processors_rewind *rewind)
     return !load->error[0];
 }
 
-/* Add a processor to the change that replaces `old`. */
+/* Create the processor that replaces `old`, and add it to the change. */
 static void add_successor(struct change *change, const struct processor *old)
 {
     const struct processors_load *load = change->load;
@@ -205,7 +205,7 @@ static void find_offsets(struct processors_rewind *rewind)
             add_lookups(
                 rewind, storage_topic(owner->storage, bytes_text(processor->settings.inputs[i])));
     }
-    rewind->lookups_left = rewind->lookup_count + 1; /* 1: this function */
+    rewind->lookups_left = rewind->lookup_count + 1; /* + 1 for the end_lookup below */
     for (size_t i = 0; i < rewind->lookup_count; i++) {
         struct rewind_lookup *lookup = &rewind->lookups[i];
         int status = log_find_time(owner->storage, &lookup->find);
@@ -253,7 +253,7 @@ void rewinds_stop(struct processors *processors)
     list_foreach (node, &processors->rewinds) {
         struct processors_rewind *rewind = list_entry(node, struct processors_rewind, link);
         if (rewind->lookups_left == 0)
-            continue; /* its change ends by itself */
+            continue; /* no lookup runs; change.c will answer the request */
         cancel_lookups(rewind);
         rewind->lookups_left = 0;
         processors_refuse_load(processors, &rewind->load, -ESHUTDOWN, "the broker is stopping");

@@ -44,7 +44,8 @@ static int check(const struct processors *owner, struct processors_load *load)
             (void)snprintf(load->error, sizeof(load->error), "%s", reason);
             return -EIO;
         }
-        /* Look for a failure of the others, too: this one may wait for them (runner_pause.c). */
+        /* Keep looking for a failed processor: this one may be paused behind it
+         * (runner_pause.c). */
         finished &= runs_has_finished(processor);
         status = 0;
     }

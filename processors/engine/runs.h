@@ -16,8 +16,8 @@ struct runs {
 
 void runs_init(struct runs *runs);
 void runs_done(struct processors *owner);
-/* Respond to a request when all processors that it has loaded have finished, when one of them has
- * failed, or when they are unloaded. `name` is the name under which they were loaded. */
+/* Keep the request open until its processors have all finished, one has failed, or they are
+ * unloaded. Then call its `done`. `name` is the name under which they were loaded. */
 void runs_wait(struct processors *owner, struct processors_load *load, const char *name);
 /* Check soon whether requests can be answered. Call this after a processor has finished, failed or
  * stopped. */

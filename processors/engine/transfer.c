@@ -86,8 +86,9 @@ static bool name_topics(const struct storage *storage, struct saved_task *saved)
     return true;
 }
 
-/* Return how many tasks the processor has at least, as one of them shows. Tasks that have never
- * committed have no checkpoint, so their number follows from the partitions of the topics. */
+/* Return a lower bound for the processor's number of tasks, derived from one saved task. Tasks that
+ * have never committed have no checkpoint, so the bound comes from the partition counts of the
+ * topics. */
 static size_t least_tasks(const struct storage *storage, const struct saved_task *saved, int index)
 {
     int32_t most = index + 1;

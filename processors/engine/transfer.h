@@ -19,8 +19,8 @@ void transfer_done(struct transfer *transfer);
 
 /* Return whether a processor of this name is loaded, or is being loaded or unloaded. */
 bool transfer_is_loaded(const struct processors *processors, const char *name);
-/* Call `each` for the processors of the module that was loaded under this name, if it has
- * several. */
+/* Call `each` for every processor of the module that was loaded as `name`. Does nothing for a
+ * module with only one processor. */
 void transfer_each_part(const struct processors *processors, const char *name,
     void (*each)(void *context, struct bytes processor), void *context);
 

@@ -12,8 +12,9 @@
 
 /* `create` may load models or other files, so it gets more time than a record. */
 enum { WATCHDOG_MS = 200, WATCHDOG_STOP_MS = 1000, WATCHDOG_CREATE_MS = 60000 };
-/* Limit for a worker process in which no callback is running. worker_process.c has the same limit
- * while it waits for an answer; this one also ends a process that stops reading. */
+/* Time limit for a worker process that makes no progress outside a callback. worker_process.c
+ * applies the same limit while it waits for an answer. The watchdog also catches a process that
+ * stops reading its socket. */
 enum { WATCHDOG_SILENT_MS = 60000 };
 
 static int64_t watchdog_now_ns(const struct processors *processors)

@@ -28,14 +28,14 @@ struct workers {
 /* Create the workers. `wake` is called on a worker thread when there are finished jobs. It must
  * make the loop call workers_threads_poll soon. */
 struct workers *workers_threads_create(void (*wake)(void *context), void *context);
-/* On the loop's thread: call `done` for every finished job. */
+/* Call `done` for every finished job. Call it only on the loop's thread. */
 void workers_threads_poll(struct workers *workers);
-/* On the loop's thread: return whether no job is queued or running. */
+/* Return whether no job is queued or running. Call it only on the loop's thread. */
 bool workers_threads_are_idle(const struct workers *workers);
-/* On any thread: return whether a thread belongs to a worker. */
+/* Return whether `thread` belongs to a worker. Any thread may call this. */
 bool workers_threads_include(struct workers *workers, pthread_t thread);
-/* End the threads after their scope has failed (scope.h). Returns false if a callback has not
- * returned until this time of CLOCK_MONOTONIC. */
+/* End the threads after their scope has failed (scope.h). Returns false if a callback is still
+ * running at `until` (CLOCK_MONOTONIC). */
 bool workers_threads_abandon(struct workers *workers, const struct timespec *until) MUST_CHECK;
 /* Free the workers. All of them must have been stopped. Accepts NULL. */
 void workers_threads_destroy(struct workers *workers);

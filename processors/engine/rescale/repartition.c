@@ -11,8 +11,8 @@
 #include "protocol/text/c_locale.h"
 
 enum {
-    RETRY_MS = 10,        /* storage has no memory for a write batch */
-    RETRY_FULL_MS = 1000, /* the disk is full */
+    RETRY_MS = 10,        /* retry delay if storage has no memory for a write batch */
+    RETRY_FULL_MS = 1000, /* retry delay if the disk is full */
 };
 
 enum step {
@@ -31,7 +31,7 @@ struct repartition {
     bool cancelled, begun, advancing;
     int status;
     struct rows rows;
-    int64_t *starts; /* by store and task: where its rows begin in the changelog */
+    int64_t *starts; /* by store and task: changelog offset of the first new row */
     struct write_batch writes;
     bool written;   /* `writes` is complete, but log_commit has not accepted it */
     bool in_flight; /* log_commit has accepted `writes` */
@@ -201,7 +201,8 @@ static void add_inputs(const struct repartition *move, const struct task_checkpo
     }
 }
 
-/* Add the checkpoint of a task to the write batch. The first tasks keep their counters. */
+/* Add the checkpoint of a task to the write batch. Tasks that existed before keep their
+ * counters. */
 static void write_checkpoint(
     struct repartition *move, const struct task_checkpoint *all, int32_t task, int64_t watermark)
 {
@@ -223,7 +224,7 @@ static void write_checkpoint(
     task_checkpoint_done(&checkpoint);
 }
 
-/* Delete the rows before the new ones. */
+/* Delete the old rows: raise the start of each changelog partition to its first new row. */
 static void delete_old_rows(struct repartition *move)
 {
     for (size_t i = 0; i < move->processor->settings.store_count; i++) {
@@ -283,9 +284,10 @@ static void list_rows(struct repartition *move)
     free_checkpoints(move, all);
 }
 
-/* List the last records of the inputs: they show which hash the producers use. Those before a mark
- * were written when the topic had only the marked partitions. If all partitions are marked, the
- * first ones can have older records. */
+/* List the last records of the inputs, which show the hash that the producers use. Records before a
+ * mark were written when the topic had only the marked partitions. If the move is optional, all
+ * partitions are marked, and the old partitions are left out: their records may be from before the
+ * topic grew. */
 static void list_records(struct repartition *move)
 {
     const struct processor *processor = move->processor;
@@ -343,7 +345,7 @@ static void move_end(struct repartition *move)
     change_advance(change); /* does nothing during repartition_begin */
 }
 
-/* Choose the hash. Returns false if the state must stay where it is. */
+/* Choose the partitioner hash from the sample. Returns false if the move must be cancelled. */
 static bool choose_partitioner(struct repartition *move)
 {
     struct rescale *rescale = move->rescale;

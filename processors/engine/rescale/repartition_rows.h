@@ -12,14 +12,14 @@ enum {
     ROWS_INPUT = INT32_MAX,       /* rows_part.store of an input partition */
     ROWS_SAMPLE_BYTES = 32 << 10, /* how much of each part rows_sample reads */
     ROWS_SAMPLE_RECORDS = 1000,   /* how many of the last records of an input it reads */
-    ROWS_FIT_PERCENT = 90,        /* how many keys must agree with a hash */
+    ROWS_FIT_PERCENT = 90,        /* share of the keys that a hash must place correctly */
 };
 
 /* A range of a changelog partition or, for the sample only, of an input partition. */
 struct rows_part {
     struct uuid topic;
     int32_t partition;
-    int32_t partitions; /* of an input: how many the topic had when the records were written */
+    int32_t partitions; /* for an input: partition count when the records were written */
     uint32_t store;     /* index of the store, or ROWS_INPUT */
     int64_t from, to;
 };
@@ -39,7 +39,7 @@ struct rows {
     struct input_reader reader;
     void (*ready)(struct rows *rows);
     int status;             /* of the last read */
-    uint64_t keys, fits[2]; /* how many keys were seen, and how many agree with each partitioner */
+    uint64_t keys, fits[2]; /* keys sampled; keys that each partitioner places correctly */
     bool moves;             /* `partitioner` is known; otherwise each row stays with its task */
     enum partitioner partitioner;
     struct undo_log undo_log;
@@ -49,18 +49,19 @@ struct rows {
     size_t batch_count, batch_capacity;
 };
 
-/* Initialize a list without parts. `ready` is called when a function that had to wait can continue.
- */
+/* Initialize `rows` with no parts. `ready` is called when rows_sample or rows_copy, after returning
+ * false, can be called again. */
 void rows_init(struct rows *rows, const struct processor *processor, int32_t from, int32_t to,
     void (*ready)(struct rows *rows));
 void rows_done(struct rows *rows);
 void rows_add_part(struct rows *rows, const struct rows_part *part);
 
-/* Count how many keys agree with each hash. Returns false if it must wait for the disk: then call
- * it again after `ready`. */
+/* Count the sampled keys that each hash maps to their actual partition. Returns false if it must
+ * wait for the disk. In that case, call it again after `ready`. */
 bool rows_sample(struct rows *rows, int *ret_status);
-/* Choose the hash with which nearly all keys agree. `guess`: if the sample does not decide, take
- * the hash of most clients. Returns false if there is none; then all rows stay with their tasks. */
+/* Choose the hash that maps nearly all sampled keys to their actual partition. If both hashes fit
+ * equally well and `guess` is set, choose murmur2, which most clients use. Returns false if no hash
+ * is chosen. All rows then stay with their tasks. */
 bool rows_choose_partitioner(struct rows *rows, bool guess);
 /* Put rows into `outputs` until these are enough for a write batch, or no row is left. Returns
  * false if it must wait, like rows_sample. */

@@ -8,7 +8,7 @@
 
 /* ---- where the tasks stop -------------------------------------------------------------------- */
 
-/* Return whether the topic has got more partitions since it was marked, and for the first time. */
+/* Return whether the topic has grown since the mark was set, and had not grown before that. */
 static bool has_grown_since(const struct rescale *rescale, const struct rescale_mark *mark)
 {
     const struct topic *topic =
@@ -17,8 +17,8 @@ static bool has_grown_since(const struct rescale *rescale, const struct rescale_
     return topic && marked == mark->partitions && topic->log_count > marked;
 }
 
-/* Let the runners stop at the ends that their inputs have now. The marks of topics that had already
- * grown before stay. Returns whether a mark has changed. */
+/* Set marks at the current ends of the inputs, and make the runners stop there. A mark that was set
+ * after its topic had grown is kept. Returns whether a mark has changed. */
 static bool set_marks(struct rescale *rescale)
 {
     const struct processor *processor = rescale->processor;
@@ -79,7 +79,7 @@ const struct topic *rescale_topic(const struct processor *processor, size_t inpu
                : storage_topic(processor->owner->storage, bytes_text(settings->inputs[input]));
 }
 
-/* Return whether all inputs with a part for each task have equally many partitions. */
+/* Return whether all inputs, except global tables, have the same number of partitions. */
 static bool inputs_agree(const struct processor *processor)
 {
     int32_t most = processor_partitions(processor);
@@ -96,8 +96,9 @@ bool rescale_waits(const struct processor *processor)
     return processor->rescale && processor->rescale->required && !inputs_agree(processor);
 }
 
-/* Return whether the state can move when all inputs have grown. Inputs that need not have equally
- * many partitions may never do so, and internal topics don't grow. */
+/* Return whether the state will be able to move once all inputs have grown. This is not so if the
+ * inputs differ in their partition counts and are not required to match, because they may never
+ * match. Nor is it so with an internal input, because internal topics don't grow. */
 static bool can_move(const struct processor *processor)
 {
     bool agree = inputs_agree(processor);
@@ -188,7 +189,8 @@ static void begin_move(struct rescale *rescale)
     change_advance(change);
 }
 
-/* Return after how many milliseconds to check again; 0: the state can move. */
+/* Advance the preparation of the move. Returns the ms until the next check; 0: the state can
+ * move. */
 static int64_t rescale_check(struct rescale *rescale)
 {
     int64_t watermark;
@@ -196,7 +198,7 @@ static int64_t rescale_check(struct rescale *rescale)
     if (rescale->required && !rescale->saved)
         rescale_commit(rescale);
     if (!inputs_agree(rescale->processor))
-        return RESCALE_RETRY_MS; /* when the others grow, the processor starts again */
+        return RESCALE_RETRY_MS; /* the processor restarts when the other inputs grow */
     if (!rescale->mark_count)
         (void)set_marks(rescale);
     if (!have_reached_marks(rescale->processor, &watermark, &aligned) ||
@@ -307,8 +309,8 @@ static bool was_read(const struct rescale *rescale, const struct log *log)
     return found;
 }
 
-/* The topics grew while the processor was not loaded. Where their partitions ended then is not
- * known, so take their present ends. */
+/* Set the marks at the current ends of the partitions. This is for topics that grew while the
+ * processor was not loaded: their ends at that time are not known. */
 static void mark_ends(struct rescale *rescale)
 {
     const struct processor *processor = rescale->processor;

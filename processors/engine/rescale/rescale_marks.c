@@ -108,7 +108,7 @@ bool rescale_read(struct rescale *rescale)
     return rescale->tasks > 0;
 }
 
-/* A write batch with the entry. */
+/* A write batch that stores the "/growth" entry. */
 struct rescale_commit {
     struct list link; /* in processors.rescale_commits */
     struct write_batch writes;

@@ -4,8 +4,8 @@
 #include "processors/engine/runner/runner.h"
 #include "protocol/base/mem.h"
 
-/* Let compaction clean the changelogs in a checkpoint, or keep those whose old rows are needed.
- * Returns whether there are such changelogs. */
+/* Turn compaction off for the changelogs of a checkpoint whose old rows are still needed. With
+ * `clean`, also turn it on for the other changelogs. Returns whether any old rows are needed. */
 static bool update_logs(const struct storage *storage, struct bytes from, int32_t index, bool clean)
 {
     struct task_checkpoint checkpoint;
@@ -24,7 +24,7 @@ static bool update_logs(const struct storage *storage, struct bytes from, int32_
     return needed;
 }
 
-/* Handle an entry of STORE_TASK. The key of a checkpoint is "processor/index". */
+/* If this entry of STORE_TASK is a checkpoint (key "processor/index"), protect its old rows. */
 static bool restore_one(void *context, struct bytes key, struct bytes value, uint64_t lsn)
 {
     size_t at = key.len;

@@ -9,11 +9,12 @@
 
 #include "processors/engine/engine.h"
 
-/* After a start of the broker, before the loop runs: find the conversions that have not ended, also
- * those of processors that are not loaded. */
+/* Find the unfinished conversions, including those of processors that are not loaded, and keep
+ * compaction off their changelogs. Call it when the broker starts, before the loop runs. */
 void conversions_restore(struct storage *storage);
-/* Call it when the task of a runner is created, before each commit with the new checkpoint, and
- * when a commit is durable. */
+/* Track the conversion of a runner. Call conversions_begin when its task is created,
+ * conversions_committing before each commit of a checkpoint, and conversions_committed when that
+ * commit is durable. */
 void conversions_begin(struct runner *runner);
 void conversions_committing(struct runner *runner);
 void conversions_committed(struct runner *runner);

@@ -5,8 +5,8 @@
  * these tables has no state of its own: it begins at the start of the topics whenever its worker
  * process starts. The worker's other tasks wait until it has read all that the topics had then.
  *
- * A worker process can die without a job of the reading task. So each task that starts asks this
- * task for a step first: the step fails if the process has died.
+ * A worker process can die while the reading task is idle. So before another task starts, the
+ * reading task runs a step. This step fails if the process has died.
  */
 #include "processors/engine/runner/globals.h"
 

@@ -53,8 +53,7 @@ static void start_query(struct runner *runner, struct processors_query *query)
     }
 }
 
-/* Continue a query after a job: with the next rows of the task, with the next task, or not at
- * all. */
+/* Complete the query if it is finished or has reached a limit. Otherwise start its next job. */
 static void continue_query(struct runner *runner, struct processors_query *query)
 {
     const struct processor *processor = runner->processor;
@@ -102,7 +101,8 @@ void runner_refuse_queries(struct runner *runner)
 
 /* ---- requests -------------------------------------------------------------------------------- */
 
-/* Find the store of this name. Returns false after it has refused the query. */
+/* Find query->store and set query->store_index. If it is missing, fail the query and return
+ * false. */
 static bool find_store(const struct processor *processor, struct processors_query *query)
 {
     const struct task_settings *settings = &processor->settings;

@@ -22,14 +22,14 @@ struct query_position {
 
 /* A request to read rows. It must stay valid until `done` is called. */
 struct processors_query {
-    const char *name, *store; /* of the processor and of its store; may be freed after the call */
+    const char *name, *store; /* processor and store; may be freed after processors_query returns */
     /* See struct task_query. The keys must stay valid until `done` is called. */
     struct bytes from, to;
     int64_t time;
     size_t rows_max;
-    struct query_position position; /* also a result */
-    /* The status is 0; -ENOENT: there is no such processor or store; -EBUSY: the processor is not
-     * running; -ESHUTDOWN: it has stopped. If it is not 0, `error` has a message. */
+    struct query_position position; /* where to start; updated to where to continue */
+    /* Called with the status: 0, -ENOENT (no such processor or store), -EBUSY (the processor is not
+     * running) or -ESHUTDOWN (it has stopped). After an error, `error` has a message. */
     void (*done)(struct processors_query *query, int status);
 
     /* ---- result ---- */
@@ -42,7 +42,7 @@ struct processors_query {
     struct list link;
     uint32_t store_index, jobs;
 };
-/* Calls `done` once, during this call or later. */
+/* Start a query. Its `done` is called once, during this call or later. */
 void processors_query(struct processors *processors, struct processors_query *query);
 
 /* ---- for the runner of a task ---------------------------------------------------------------- */
@@ -52,9 +52,9 @@ struct runner;
 /* Submit the next query of the runner, if there is one and the task is idle. Returns whether it has
  * submitted a job. */
 bool runner_submit_query(struct runner *runner);
-/* Handle the result of a TASK_QUERY. */
+/* Add the rows of a finished TASK_QUERY job to its query, then continue or complete the query. */
 void runner_query_done(struct runner *runner);
-/* End all queries that wait for the runner. */
+/* Fail all queries that wait for the runner, with -ESHUTDOWN. */
 void runner_refuse_queries(struct runner *runner);
 
 #endif

@@ -5,10 +5,9 @@
  * When nothing fails
  *  - Restore: read the changelogs from the offsets in the checkpoint to their ends, and let the
  *    worker apply them.
- *  - Run: read each input up to its last stable offset, two chunks ahead. When something has
- *    changed (a new chunk, an input for which the others have waited long enough, time that
- *    advanced, a step that stopped at a limit) and no step is running, pass the chunks to the task
- *    and submit a step.
+ *  - Run: read each input up to its last stable offset, two chunks ahead. When there is work and no
+ *    step is running, pass the chunks to the task and submit a step. Work is a new chunk, an input
+ *    that became idle, time that advanced, or a step that stopped at a limit.
  *  - Commit: one log_commit writes the outputs, the changelog records and the checkpoint of a step.
  *    The next step may run before this commit is durable, but its write batch waits until then. So
  *    at most one write batch is in flight, and write batches grow with the load.
@@ -215,7 +214,8 @@ static void runner_step(struct runner *runner, int64_t now)
         input->chunk_count = 0;
     }
     size_t most = storage_write_batch_max(runner->owner->storage) / 2;
-    /* Leave room for the effects of the record with which the write batch reaches this size. */
+    /* A step ends only after the record that crosses write_batch_bytes, so leave room for its
+     * output. */
     request->write_batch_bytes =
         most / 4 < TASK_WRITE_BATCH_BYTES ? most / 4 : TASK_WRITE_BATCH_BYTES;
     request->write_batch_bytes_max =
@@ -290,7 +290,7 @@ static void runner_finish(struct runner *runner)
 
 static void runner_continue_stop(struct runner *runner)
 {
-    if (runner->commit == COMMIT_DISK_FULL) /* try it a last time */
+    if (runner->commit == COMMIT_DISK_FULL) /* try the commit one last time */
         runner_retry_commit(runner);
     if (runner->job_running || runner->commit != COMMIT_IDLE || runner->state == RUNNER_STOPPED)
         return;

@@ -52,7 +52,7 @@ struct runner {
     enum commit_state commit;           /* changed only by runner_move_commit */
     bool stopping;                      /* runner_stop was called */
     char reason[PROCESSORS_ERROR_SIZE]; /* why it has failed, or starts again */
-    struct task_loop loop;              /* with the task */
+    struct task_loop loop;              /* owns the task */
     struct runner_input *inputs;        /* in the order of the task's inputs */
     size_t input_count;
 
@@ -65,11 +65,11 @@ struct runner {
     bool converted; /* the checkpoint in `writes` does not need the old rows any more */
     struct restarts restarts;
     struct task_place failed_at; /* the record at which the plugin failed last; offset -1: none */
-    struct task_skip *skips;     /* the task's skips; the runner owns their reasons */
+    struct task_skip *skips;     /* records to skip; the runner owns their `reason` texts */
     size_t skip_count;
     struct write_batch writes;
-    /* The last watermark message in the internal topics that the task writes (runner_announce.c),
-     * and the one in `writes`. */
+    /* `announced` is the last watermark message sent to the task's internal output topics
+     * (runner_announce.c). `announcing` is the message in `writes`. */
     struct runner_announced {
         bool made, idle;
         int64_t time, at_ns;
@@ -89,7 +89,7 @@ struct runner {
     struct buffer *restore_chunk; /* read, but not yet passed to the task; or NULL */
     int64_t restore_next, restore_end;
     struct list restore_link; /* in a list of the worker */
-    bool restore_hurries;     /* the list is worker.restoring_first */
+    bool restore_hurries;     /* it is in worker.restoring_first */
 
     uint64_t write_batches;
     int64_t last_commit_ms;
@@ -130,8 +130,8 @@ char *runner_key(const struct processor *processor, int32_t index);
 
 /* If the runner is RUNNING: read more, and submit a step if one is needed and possible. */
 void runner_continue(struct runner *runner);
-/* Make the move for which the runner has waited until its job, its commit or its timer has ended,
- * and check its invariants. Call this last after each of these events. */
+/* Make the state transition that was waiting for a job, a commit or the timer, and check the
+ * runner's invariants. Call this last after each of these events. */
 void runner_advance(struct runner *runner);
 /* Return the monotonic time. */
 int64_t runner_now_ns(const struct runner *runner);
@@ -140,7 +140,8 @@ int64_t runner_now_ns(const struct runner *runner);
 void runner_set_timer(struct runner *runner, int64_t at_ns);
 /* Cancel all reads, the waits for new records, and the timer. */
 void runner_cancel_reads(struct runner *runner);
-/* Stop processing records, and keep the reason. Does nothing in a state that can't fail. */
+/* Stop processing records, and store the reason. Does nothing if the runner's state has no
+ * transition to FAILED. */
 void runner_fail(struct runner *runner, const char *format, ...) PRINTF_LIKE(2, 3);
 /* Let the worker run a job of the task. */
 void runner_submit(struct runner *runner, enum task_job kind);
@@ -157,32 +158,33 @@ void runner_read_ahead(struct runner_input *input);
 void runner_log_advanced(struct log_waiter *waiter, struct log *log);
 /* Called when a read of an input has ended. */
 void runner_read_done(struct log_read *read, int status);
-/* Update what the task knows about its inputs: which have more stored records, which are active
- * (see TIME in task.h) and, if none is, how far the watermark advances (advance_to), and
- * whether a bounded run ends (finish). Skips deleted records. Sets step_needed if a step has
- * work because of this, and the timer for the next change. */
+/* Update the task's request from the state of its inputs: which inputs have more stored records,
+ * and which are active (see TIME in task.h). If no input is active, set how far the watermark
+ * advances (advance_to). Set `finish` if a bounded run ends, and skip deleted records. If any of
+ * this gives the task work, set step_needed. Set the timer for the next such change. */
 void runner_update_idle(struct runner *runner, int64_t now);
 /* Return the offset after the last batch, or -1 if the buffer does not consist of whole batches. */
 int64_t runner_chunk_end(const struct buffer *buffer);
 
 /* ---- runner_writers.c: reading internal topics ----------------------------------------------- */
 
-/* Restore the times of the writers, and save them in `writes`. */
+/* Load the times of the upstream tasks from storage (restore), or add them to `writes` (save). */
 void runner_restore_writers(struct runner *runner);
 void runner_save_writers(struct runner *runner);
-/* Take the watermark messages from a chunk of the input. Returns true if the task does not need
- * the chunk, because it has nothing else. */
+/* Read the watermark messages in a chunk of the input. Returns true if the chunk contains nothing
+ * else, so that the task does not need it. */
 bool runner_read_watermarks(struct runner_input *input, const struct buffer *buffer);
-/* Let the reader wait for idle writers whose task does not run: it may have failed at records that
- * came after it was idle. A task that starts sends a new watermark message. */
+/* Clear the idle flag of each writer whose task is not running, so that the reader waits for that
+ * writer. The task may have failed at records that arrived after it reported being idle. When the
+ * task starts again, it sends a new watermark message. */
 void runner_wake_stopped_writers(const struct runner_input *input);
 /* Return whether all records of an input are processed. The task's position can be before the end,
  * if only watermark messages follow. */
 bool runner_is_consumed(const struct runner_input *input);
 /* Return whether the processor that writes an internal input has finished a bounded run. */
 bool runner_writer_has_finished(const struct runner_input *input);
-/* Return the position up to which all other processors that read a partition have committed its
- * records; 0 if one of them is not running. */
+/* Return the lowest position that the module's other processors have committed in a partition.
+ * Returns 0 if a processor that reads the partition is not running. */
 int64_t runner_read_by_others(const struct runner *runner, const struct log *log);
 /* Delete records of the internal inputs that all readers have processed. */
 void runner_trim_inputs(struct runner *runner);
@@ -209,20 +211,21 @@ void runner_retry_commit(struct runner *runner);
 /* Forget the sealed write batch, if there is one. After a restart, its records are processed
  * again. */
 void runner_drop_sealed(struct runner *runner);
-/* Continue after a write batch has become durable. */
+/* Note that the write batch in flight is durable, and commit the queued one, if there is any. */
 void runner_committed(struct runner *runner);
 
 /* ---- runner_restore.c ------------------------------------------------------------------------ */
 
 /* Start to read the changelogs. */
 void runner_start_restore(struct runner *runner);
-/* Restore the state before that of other runners, because there are records to process. */
+/* Move the runner to the worker's priority queue for restoring, because it has records to
+ * process. */
 void runner_hurry_restore(struct runner *runner);
 /* Called when a job TASK_RESTORE has ended, whatever its result is. */
 void runner_restore_job_done(struct runner *runner);
 /* Cancel the restore. */
 void runner_cancel_restore(struct runner *runner);
-/* Let the next runner of the worker restore its state, if none does. */
+/* Submit the next restore job of the runner's worker, unless one is already running. */
 void runner_restore_others(const struct runner *runner);
 
 /* ---- runner_open.c --------------------------------------------------------------------------- */
@@ -235,12 +238,12 @@ void runner_close_task(struct runner *runner);
 
 /* ---- runner_restart.c ------------------------------------------------------------------------ */
 
-/* Handle TASK_LOST: restart the runner, and skip a record that has killed the worker process too
- * often. */
+/* Restart the runner after its worker process has died (TASK_LOST). Skip a record that has killed
+ * the process too often. */
 void runner_lost(struct runner *runner);
 /* Continue a runner that is RESTARTING or in BACKOFF, unless it must still wait. */
 void runner_continue_restart(struct runner *runner);
-/* Remove the skips of records that the task has passed. No job may be running. */
+/* Remove the entries of `skips` that are behind the task's position. Call it only between jobs. */
 void runner_forget_skips(struct runner *runner);
 void runner_free_skips(struct runner *runner);
 

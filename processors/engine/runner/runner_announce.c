@@ -2,7 +2,7 @@
  * Announces the time of a task in the internal topics that it writes, by watermark messages
  * (writers.h).
  *
- * A write batch of the task has a new message if the time has moved, but at most one per
+ * If the task's time has advanced, its next write batch includes a message, at most once per
  * ANNOUNCE_MS. If there is nothing else to commit, the message is committed alone. So the readers
  * learn soon how far the time has come, and also when the task becomes idle.
  */
@@ -21,7 +21,7 @@ static struct writer_statement current_message(const struct runner *runner, int6
     return message;
 }
 
-/* Return whether the readers must get the message. */
+/* Return whether the message differs from the last one in a way that matters to the readers. */
 static bool is_new(const struct runner *runner, const struct writer_statement *message)
 {
     const struct runner_announced *last = &runner->announced;
@@ -91,7 +91,8 @@ void runner_update_watermark(struct runner *runner, int64_t now)
     int64_t idle_ns = settings->idle_ms * CLOCK_NS_PER_MS;
     int64_t next_ns = runner->announced.at_ns + ANNOUNCE_MS * CLOCK_NS_PER_MS;
     struct writer_statement message = current_message(runner, now);
-    /* The readers must wait for this task again as soon as it has something to do. */
+    /* If the task is no longer idle, announce that at once, so that the readers wait for it
+     * again. */
     bool wakes = runner->announced.idle && !message.idle;
     bool is_due = wakes || !runner->announced.made || (!runner->loop.step_needed && now >= next_ns);
     if (is_new(runner, &message) && is_due && runner->commit == COMMIT_IDLE)

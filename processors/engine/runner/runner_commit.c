@@ -43,9 +43,9 @@ static void runner_trim_changelogs(struct runner *runner)
     }
 }
 
-/* Return how durable a checkpoint must be before the next one: as durable as the strictest of the
- * topics that the task writes. A power cut then takes the end of the outputs, of the state and of
- * the positions together, and the task repeats its work. */
+/* Return the durability level for the checkpoint: that of the strictest topic that the task writes.
+ * A power cut then loses the latest outputs, state changes and positions together, and the task
+ * repeats that work. */
 static enum durability runner_checkpoint_level(const struct runner *runner)
 {
     enum durability level = DURABILITY_OS;

@@ -34,8 +34,8 @@ static void runner_add_chunk(struct runner_input *input, struct buffer *buffer)
 {
     int64_t end = runner_chunk_end(buffer);
     if (input->next_offset < input->log->start_offset) {
-        /* These records were deleted during the read, and also the information which of their
-         * transactions were aborted. So drop the buffer. */
+        /* These records were deleted during the read, and with them the list of their aborted
+         * transactions. So drop the buffer. */
         buffer_unref(buffer);
         return;
     }
@@ -68,7 +68,7 @@ static size_t runner_read_size(const struct runner *runner)
     return share < RUNNER_READ_BYTES_MIN ? RUNNER_READ_BYTES_MIN : share;
 }
 
-/* Handle the result of a successful read. */
+/* Queue the chunk of a successful read, and advance next_offset. */
 static void runner_add_read(struct runner_input *input)
 {
     if (input->read.buffer)
@@ -169,7 +169,7 @@ static void runner_update_input(struct runner *runner, size_t index)
     }
     runner->loop.step_needed |= skips;
     runner->loop.inputs[index].consumed =
-        !reading.queued && position >= end; /* it can be stop_at */
+        !reading.queued && position >= end; /* `end` can be stop_at */
 }
 
 /* Return whether the run is bounded and all records of all inputs are processed. */
@@ -185,7 +185,7 @@ static bool runner_has_ended(const struct runner *runner)
     return ended;
 }
 
-/* Free the memory that is shared with the worker process when the silence begins. */
+/* Free the memory shared with the worker process once all inputs have been quiet for idle.ms. */
 static void runner_trim_buffers(struct runner *runner, int64_t now)
 {
     const struct buffer_pool *buffers = processor_buffers(runner->processor, runner->loop.task);

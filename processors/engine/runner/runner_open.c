@@ -8,7 +8,8 @@
 #include "processors/engine/runner/runner.h"
 #include "protocol/base/mem.h"
 
-/* Return from where to where to process a partition. A power cut can have shortened its log. */
+/* Return the start and stop positions in a partition. Both are limited to the end of the log, which
+ * a power cut can have shortened. */
 static struct task_checkpoint_input runner_start_position(
     const struct runner *runner, const struct task_checkpoint *checkpoint, const struct log *log)
 {

@@ -2,19 +2,19 @@
  * Delays the steps of a task while the readers of its internal topics are far behind, so that these
  * topics stay small.
  *
- * After a step, each partition of an internal topic that the step has written may have a number of
- * bytes that some reader has not processed: its share of segment.bytes, but at least
- * UNREAD_BYTES_MIN. If there are more, the next step waits. The readers never wait for the task:
- * records are processed as soon as they are stored, and no processor reads what depends on its own
- * internal topics. So as long as all readers run, the task continues. Each task checks only the
- * partitions that it has written, and adds at most one write batch after the limit.
+ * Each partition of an internal topic has a limit on its unread bytes: segment.bytes divided by the
+ * number of partitions, but at least UNREAD_BYTES_MIN. If a step leaves a partition above the
+ * limit, the next step waits. The readers never wait for the task: records are processed as soon as
+ * they are stored, and no processor reads what depends on its own internal topics. So as long as
+ * all readers run, the task continues. Each task checks only the partitions that it has written,
+ * and adds at most one write batch after the limit.
  */
 #include "processors/engine/runner/runner.h"
 
 enum {
     UNREAD_BYTES_MIN = 4 << 20,
-    /* Time until the next check. It doubles each time, and PAUSE_MAX_MS also means that a reader
-     * makes no progress. */
+    /* Time until the next check. It doubles each time. When it reaches PAUSE_MAX_MS, a warning is
+     * logged. */
     PAUSE_MS = 10,
     PAUSE_MAX_MS = 1000,
 };
@@ -31,7 +31,7 @@ static uint64_t unread_bytes_max(const struct runner *runner, const struct log *
 static bool is_full(const struct runner *runner, const struct log *log)
 {
     uint64_t most = unread_bytes_max(runner, log);
-    if (log_bytes_from(log, log->start_offset) <= most) /* most logs: so don't ask the readers */
+    if (log_bytes_from(log, log->start_offset) <= most) /* usual case: no need to ask the readers */
         return false;
     return log_bytes_from(log, runner_read_by_others(runner, log)) > most;
 }

@@ -71,7 +71,7 @@ static void read_chunk(struct runner *runner)
 
 /* ---- turns ----------------------------------------------------------------------------------- */
 
-/* Let the worker restore the waiting chunk of the first runner that has one. */
+/* Submit a restore job for the first runner that has a chunk ready. Returns false if none has. */
 static bool submit_first(struct processor_worker *worker, const struct list *runners)
 {
     list_foreach (node, runners) {

@@ -1,4 +1,4 @@
-/* The allowed moves of a runner, and its invariants. See the diagrams in runner_state.h. */
+/* The allowed state transitions of a runner, and its invariants. See runner_state.h. */
 #include "processors/engine/runner/runner.h"
 
 #define BIT(number) (1U << (number))

@@ -74,13 +74,13 @@ static inline bool commit_is_in_flight(enum commit_state commit)
     return commit == COMMIT_IN_FLIGHT || commit == COMMIT_QUEUED;
 }
 
-/* Return whether the tables allow a move. */
+/* Return whether this state transition is allowed. */
 bool runner_can_move(enum runner_state from, enum runner_state to);
 bool commit_can_move(enum commit_state from, enum commit_state to);
 
 struct runner;
 
-/* Change a state, and CHECK that the move is allowed. */
+/* Change the runner's state or its commit state, and CHECK that the transition is allowed. */
 void runner_move(struct runner *runner, enum runner_state to);
 void runner_move_commit(struct runner *runner, enum commit_state to);
 

@@ -89,7 +89,7 @@ void runner_save_writers(struct runner *runner)
 
 /* ---- following the writers ------------------------------------------------------------------- */
 
-/* Return the processor that writes an internal input, or NULL if it can't be loaded. */
+/* Return the processor that writes an internal input, or NULL if it is not loaded. */
 static const struct processor *find_writer(const struct runner_input *input)
 {
     list_foreach (node, &input->runner->owner->processors) {
