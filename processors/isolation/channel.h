@@ -4,9 +4,9 @@
  *
  *     u32 type | u32 length of head | u32 length of data | head | data
  *
- * `head` has fields (cursor_sized.h), `data` has record batches. They are apart, so that record
- * batches are received directly into the memory in which they stay. The functions block. They
- * return 0 or -errno; -ECONNRESET means that the other process has ended.
+ * `head` has fields (cursor_sized.h), `data` has record batches. The two are separate so that
+ * record batches are received directly into the memory in which they stay. The functions block.
+ * They return 0 or -errno; -ECONNRESET means that the other process has ended.
  */
 #ifndef PROCESSORS_ISOLATION_CHANNEL_H
 #define PROCESSORS_ISOLATION_CHANNEL_H
@@ -21,8 +21,9 @@ struct channel_header {
 };
 
 int channel_send(int fd, uint32_t type, struct bytes head, struct bytes data) MUST_CHECK;
-/* Receive the next message without its data. `head` gets its fields. Returns -EBADMSG if they have
- * more than `head_max` bytes. Then call channel_receive_data if ret->data_len is not 0. */
+/* Receive the header of the next message into *ret and its fields into `head`. Returns -EBADMSG if
+ * the fields have more than `head_max` bytes. If ret->data_len is not 0, call channel_receive_data
+ * next. */
 int channel_receive(
     int fd, struct channel_header *ret, struct out *head, size_t head_max) MUST_CHECK;
 int channel_receive_data(int fd, void *to, size_t len) MUST_CHECK;

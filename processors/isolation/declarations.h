@@ -2,7 +2,7 @@
  * declarations.h - sends what a plugin declares from its worker process to the broker.
  *
  * The broker gets a mr_module of its own, made from bytes that it does not trust. The callbacks of
- * this module only fail, because the plugin's code is in the worker process.
+ * this module are stubs that always fail, because the plugin's code is in the worker process.
  */
 #ifndef PROCESSORS_ISOLATION_DECLARATIONS_H
 #define PROCESSORS_ISOLATION_DECLARATIONS_H

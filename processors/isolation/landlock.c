@@ -3,9 +3,9 @@
  *
  * A rule of Landlock allows a file, or all files below a directory; no rule can forbid one. So the
  * parents of the secrets, up to the root, get no rule, and each of their other entries gets one.
- * An entry that is created in such a parent later is closed, too: a renewed key, but also any other
- * file. Rules belong to inodes, so entries are compared by inode and not by name: a hard link or a
- * bind mount among them opens nothing. A symbolic link needs no rule, as its target decides.
+ * Any entry that is later created in such a parent is unreadable too, for example a renewed key.
+ * Rules belong to inodes, so entries are compared by inode and not by name: a hard link or a bind
+ * mount among them does not expose a secret. A symbolic link needs no rule, as its target decides.
  *
  * The only right that is handled is to read a file, which each ABI of Landlock has. Directories can
  * still be listed; sandbox.c forbids all changes.
@@ -85,8 +85,9 @@ static bool add_way(struct rules *rules, const char *path)
     }
 }
 
-/* Add the parents of a secret. If it is a symbolic link, a file may later take its place; if it is
- * missing, it may appear. So the last existing directory of its path is a parent, too. */
+/* Add the parent directories of a secret. A file may later replace a secret that is a symbolic
+ * link, and a missing secret may appear. So the last existing directory in the path also counts as
+ * a parent. */
 static void add_parents(struct rules *rules, const char *path)
 {
     char *directory = mem_printf("%s%s", *path == '/' ? "/" : "./", path), *slash;
@@ -101,8 +102,8 @@ static void add_parents(struct rules *rules, const char *path)
 
 /* ---- rules ----------------------------------------------------------------------------------- */
 
-/* Allow a file or directory, unless it is one of the places, and close the descriptor. A file that
- * can't get a rule stays closed.
+/* Allow reading a file or directory, unless it is a secret or a parent of one, and close `fd`.
+ * A file that can't get a rule stays unreadable.
  *
  * procfs and some network file systems make a new inode for a file that the kernel has dropped from
  * its cache, and the rule would be lost. With `keep`, a descriptor keeps the file in the cache. */
@@ -137,7 +138,8 @@ static void allow_entries(const struct rules *rules, const char *parent)
 static void each_secret(
     struct rules *rules, struct bytes secrets, void (*add)(struct rules *, const char *))
 {
-    /* With these, /proc and /dev are parents even if the files are missing. */
+    /* Treat these as secrets, so that /proc and /dev count as parents even if the files are
+     * missing. */
     static const char *const machine[] = { "/proc/kcore", "/dev/mem" };
     for (size_t i = 0; i < ARRAY_COUNT(machine); i++)
         add(rules, machine[i]);

@@ -13,8 +13,8 @@
  * Only LOAD and RUN have an answer, and the broker sends nothing while it waits for one. The broker
  * has a proxy of each task: see task/proxy.h.
  *
- * To add a field or a message, raise PROTOCOL_VERSION: both sides refuse any other version. They
- * only differ if an embedding program starts a worker program of another version.
+ * To add a field or a message, raise PROTOCOL_VERSION: both sides refuse any other version. The two
+ * sides' versions differ only if an embedding program starts a worker program of another version.
  *
  * The _write functions append to `out`. The _read functions return -EBADMSG if the bytes are
  * malformed or do not fit to the task.
@@ -48,8 +48,8 @@ struct message_load {
     struct bytes secrets; /* paths that the plugin must not read, each with its NUL */
 };
 void message_load_write(const struct message_load *load, struct out *out);
-/* The texts in *ret are in the arena, the secrets in `bytes`. Returns -EPROTO if the other side has
- * another version. */
+/* Decode LOAD. The texts in *ret are in the arena, and ret->secrets points into `bytes`. Returns
+ * -EPROTO if the other side has another protocol version. */
 int message_load_read(struct bytes bytes, struct arena *arena, struct message_load *ret) MUST_CHECK;
 
 struct message_choose {
@@ -64,31 +64,32 @@ int message_choose_read(
 
 /* ---- tasks ----------------------------------------------------------------------------------- */
 
-/* The messages OPEN, CHUNK and RUN begin with the number of their task, which the worker process
- * reads first (cursor_i64). */
+/* Encode OPEN. OPEN, CHUNK and RUN begin with the number of their task. The worker process reads
+ * that number (cursor_i64) before it calls the _read function. */
 
 void message_open_write(struct task *task, struct out *out);
-/* Create the task with the given settings. */
+/* Decode OPEN, and create its task with the given settings. */
 int message_open_read(
     struct cursor *from, const struct task_settings *settings, struct task **ret) MUST_CHECK;
 
-/* `store`: the chunk is from the changelog of store `index`; otherwise from the input `index`.
- * `place`: where its batches are in the shared memory (shared_place); -1: they are the data of this
- * message. */
+/* Encode CHUNK. If `store` is true, the chunk is from the changelog of store `index`, otherwise
+ * from input `index`. `place` is the position of its batches in the shared memory (shared_place),
+ * or -1 if they are sent as the data of this message. */
 void message_chunk_write(const struct task *task, bool store, size_t index,
     const struct input_chunk *chunk, int64_t place, struct out *out);
 struct message_chunk {
     struct input_reader *reader;
     int64_t end_offset;
     int64_t place;
-    size_t len;                     /* of the batches */
+    size_t len;                     /* size of the batches in bytes */
     struct aborted_batches aborted; /* belongs to the caller */
 };
 int message_chunk_read(
     struct cursor *from, struct task *task, struct message_chunk *ret) MUST_CHECK;
 
-/* RUN has the job and the request. The skipped records are in the arena, which must outlive the
- * job. The two sides' requests have the same inputs, targets and stores. */
+/* Encode and decode RUN, which has the job and the request. The requests on both sides have the
+ * same inputs, targets and stores. message_run_read puts the list of records to skip into the
+ * arena, which must outlive the job. */
 void message_run_write(
     uint64_t number, enum task_job job, const struct task_request *request, struct out *out);
 int message_run_read(struct cursor *from, struct arena *arena, struct task_request *request,

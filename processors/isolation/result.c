@@ -16,7 +16,7 @@
 
 enum {
     TEXT_MAX = 1024,     /* longest name of a counter, and longest line */
-    BATCHES_MAX = 65536, /* a batch has at least 61 bytes, so this is no limit for a task */
+    BATCHES_MAX = 65536, /* more than a task can produce, as a batch has at least 61 bytes */
 };
 
 /* Times are below this limit, so that the sum of two times can't overflow. */
@@ -24,8 +24,8 @@ enum {
 /* A window closes at most 800 days after the newest record: see module_check. */
 #define DUE_AFTER_MAX_MS (INT64_C(1000) * 24 * 3600 * 1000)
 
-/* Most bytes of a result without the inputs, most of them for the list of batches; and bytes of a
- * checkpoint for each input, with room for more fields. */
+/* HEAD_SIZE limits a result's head without the inputs; most of it is for the list of batches.
+ * INPUT_SIZE is the size of one input in the checkpoint, with room for future fields. */
 enum { HEAD_SIZE = 2 << 20, INPUT_SIZE = 200 };
 
 size_t result_head_max(const struct task_result *result)
@@ -93,8 +93,8 @@ static void read_lines(struct cursor *from, struct task_result *result)
     }
 }
 
-/* Counters are only added, and keep their order. The loop's thread may read their names while this
- * runs, so a name never changes. */
+/* Read the plugin's counters. A result may only append counters, in the same order as before. A
+ * stored name is never replaced, because the loop's thread may read it at the same time. */
 static void read_metrics(struct cursor *from, struct task_result *result)
 {
     size_t count = cursor_count_max(from, 12, TASK_METRICS_MAX);
@@ -146,7 +146,7 @@ static const char *check_batch(
     struct batch_rules rules = {
         .client = true,
         .keys_required = changelog,
-        /* compression can enlarge a batch that had the greatest size before */
+        /* compression can enlarge a batch that was already at the limit */
         .size_max = target->size_max + target->size_max / 64 + 1024,
         .decompressed_max = RESULT_DATA_MAX,
         .before_max_ms = INT64_MAX,
@@ -290,7 +290,8 @@ static void store_checkpoint(struct task *task, const struct task_checkpoint *ch
         pass_chunks(task_reader(task, false, i), checkpoint->inputs[i].position);
     }
     for (size_t i = 0; i < progress->store_count; i++) {
-        struct bytes name = progress->stores[i].name; /* the new one points into the message */
+        /* keep the old name: the new one is in the message */
+        struct bytes name = progress->stores[i].name;
         progress->stores[i] = checkpoint->stores[i];
         progress->stores[i].name = name;
     }
@@ -338,8 +339,8 @@ static const char *check_outcome(
     return NULL;
 }
 
-/* Return when the next window closes. The loop computes a timer from this time and from the newest
- * record, so the two must not be far apart. */
+/* Return `due`, the time at which the next window closes, limited to DUE_AFTER_MAX_MS after the
+ * newest record. The loop computes a timer from the difference, so it must not be huge. */
 static int64_t limit_next_due(const struct task *task, int64_t due)
 {
     const struct task_checkpoint *progress = &task_result(task)->progress;

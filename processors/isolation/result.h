@@ -18,13 +18,14 @@ enum {
     RESULT_DATA_MAX = 4 * TASK_WRITE_BATCH_BYTES_MAX, /* most bytes of record batches */
 };
 
-/* Return how many bytes the fields of a result can have. */
+/* Return the size limit for the head of a result message (channel.h). */
 size_t result_head_max(const struct task_result *result);
-/* Append the fields of the result. Its data are the bytes of result->sealed. */
+/* Append the head of a result message. The caller sends result->sealed as the message's data. */
 void result_write(const struct task_result *result, struct out *out);
-/* Check the result of a job and store it in the proxy of the task, as task_run would do. The
- * proxy's `sealed` must have the data. Returns NULL, or a text that says what is wrong; then the
- * task's status and progress are unchanged. */
+/* Check the result of a job and store it in the task's proxy, as task_run would. The caller must
+ * already have received the message's data into the proxy's `sealed`. Returns NULL on success.
+ * Otherwise returns a text that says what is wrong, and the task's status and progress are
+ * unchanged. */
 const char *result_accept(struct task *task, enum task_job job, struct bytes bytes,
     struct compressor *compressor) MUST_CHECK;
 /* Return whether the record was sent to the worker process, and is not yet committed. */

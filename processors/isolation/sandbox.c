@@ -40,10 +40,10 @@ enum { NICE = 5, FILES_MAX = 256 };
 
 /* ---- the end of the broker ------------------------------------------------------------------- */
 
-/* End the process if the broker has ended. The kernel sends SIGTERM when the thread that started
- * this process has ended, which need not be the end of the broker. The signal can also come from a
- * terminal or from systemd, which send it to the broker, too. Then the broker needs this process to
- * finish its work. */
+/* Exit if the broker has ended; otherwise ignore the signal. The kernel sends SIGTERM when the
+ * thread that started this process ends, even if the broker lives on. A terminal or systemd can
+ * also send the signal, to both this process and the broker. The broker then still needs this
+ * process to finish its work. */
 static void end_with_broker(int signal)
 {
     struct ucred broker = { 0 }; /* the process that created the socket */
@@ -90,7 +90,8 @@ static void set_first_victim(void)
 
 static void set_limits(int64_t memory_max)
 {
-    /* A limit of 1 byte prevents core files. 0 does not if a program receives them: see core(5). */
+    /* A limit of 1 byte prevents core dumps. A limit of 0 would not, if they are piped to a
+     * program: see core(5). */
     set_limit(RLIMIT_CORE, 1);
     set_limit(RLIMIT_NOFILE, FILES_MAX);
     if (memory_max && !SANITIZED)
@@ -105,7 +106,7 @@ static void set_limits(int64_t memory_max)
 #define CALL(name) SCMP_SYS(name)
 
 static const int allowed[] = {
-    /* files that are open, and reading */
+    /* I/O on open descriptors, and read-only file operations */
     CALL(read),
     CALL(readv),
     CALL(pread64),
@@ -241,7 +242,7 @@ static int allow_if(
 
 static int add_rules(scmp_filter_ctx filter)
 {
-    /* __O_TMPFILE without O_DIRECTORY, which is also set to read a directory */
+    /* O_TMPFILE includes O_DIRECTORY, which must stay allowed for reading directories */
     const scmp_datum_t changes = O_ACCMODE | O_CREAT | O_TRUNC | (O_TMPFILE & ~O_DIRECTORY);
     const scmp_datum_t all = ~(scmp_datum_t)0, word = UINT32_MAX;
     const struct {
@@ -293,7 +294,7 @@ const char *sandbox_enter(const struct message_load *load, char *missing, size_t
 {
     handle_signals();
     (void)prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0);
-    /* Before the limit of descriptors, so that those of the rules lie above it. */
+    /* Do this before set_limits, so that the rules' descriptors can lie above RLIMIT_NOFILE. */
     int hidden = landlock_hide(load->secrets, load->path, FILES_MAX);
     set_limits(load->memory_max);
     int filtered = filter_calls();

@@ -12,8 +12,9 @@
 
 #include "processors/isolation/protocol.h"
 
-/* Apply all limits to this process, which must have one thread. Returns NULL, or in `missing` the
- * limits that the kernel does not provide, as "without ...". The other limits apply anyway. */
+/* Apply all limits to this process, which must have only one thread. Returns NULL if all of them
+ * apply. Otherwise returns `missing`, filled with a text "without ..." that names the limits that
+ * the kernel lacks. The other limits still apply. */
 const char *sandbox_enter(const struct message_load *load, char *missing, size_t size) MUST_CHECK;
 
 #endif

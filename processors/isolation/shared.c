@@ -12,8 +12,8 @@
 
 enum { PATH_SIZE = 40 };
 
-/* Create and map shared memory. It is sealed: if the plugin could cut it, the broker would crash
- * when it uses it. Returns NULL with errno after an error. */
+/* Create and map shared memory. Its size is sealed, because the broker would crash on access if the
+ * plugin truncated it. Returns NULL and sets errno after an error. */
 static void *create(const char *name, size_t size, int *ret_fd)
 {
     process_reserve_standard_files();
@@ -42,7 +42,7 @@ static void close_file(int fd)
     (void)close(fd);
 }
 
-/* Replace a descriptor by one of the same file that can only read. */
+/* Replace *fd with a read-only descriptor of the same file. */
 static int make_read_only(int *fd)
 {
     char path[PATH_SIZE];

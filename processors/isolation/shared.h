@@ -22,7 +22,7 @@ struct shared {
     struct task_stage *stage;
     int stage_fd;
     uint8_t *input; /* NULL: there is none */
-    int input_fd;   /* the worker process can't write to it */
+    int input_fd;   /* read-only descriptor for the worker process */
     struct buffer_pool buffers;
 };
 
@@ -30,15 +30,15 @@ enum { SHARED_INPUT_BYTES = 64 << 20 }; /* the kernel allocates only the pages t
 
 /* Create the memory. Returns 0 or -errno. Call shared_done also after an error. */
 int shared_init(struct shared *shared) MUST_CHECK;
-/* Free the memory. No buffer may be in use. Accepts a struct with zeros and descriptors of -1. */
+/* Free the memory. No buffer may be in use. Accepts a zeroed struct whose descriptors are -1. */
 void shared_done(struct shared *shared);
 
-/* Return where in `input` the bytes are; -1: somewhere else. */
+/* Return the offset of `bytes` in `input`, or -1 if they are not in the shared memory. */
 int64_t shared_place(const struct shared *shared, struct bytes bytes);
 /* Give the pages of `input` back to the kernel, unless buffers are in use. */
 void shared_trim(struct shared *shared);
 
-/* In the worker process: map `input`. Returns NULL if that fails. */
+/* Map `input` in the worker process. Returns NULL if that fails. */
 uint8_t *shared_map_input(int fd) MUST_CHECK;
 
 #endif

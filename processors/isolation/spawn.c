@@ -23,8 +23,8 @@
 
 enum { SEND_BUFFER = 1 << 20 };
 
-/* Move a descriptor above those of the new process. Otherwise posix_spawn could overwrite it before
- * it has copied it. Returns the new descriptor or -errno. */
+/* Duplicate a descriptor to a number of at least SPAWN_FD_COUNT. Otherwise posix_spawn could
+ * overwrite it before copying it. Returns the new descriptor or -errno. */
 static int move_up(int fd)
 {
     int moved = fcntl(fd, F_DUPFD_CLOEXEC, SPAWN_FD_COUNT);
@@ -38,7 +38,7 @@ struct passed {
 
 static int set_descriptors(posix_spawn_file_actions_t *actions, const struct passed *passed)
 {
-    bool has_stderr = fcntl(STDERR_FILENO, F_GETFD) == 0; /* open, and for child processes, too */
+    bool has_stderr = fcntl(STDERR_FILENO, F_GETFD) == 0; /* open, and without FD_CLOEXEC */
     int r = posix_spawn_file_actions_addopen(actions, 0, "/dev/null", O_RDONLY, 0);
     for (int fd = 1; r == 0 && fd <= 2; fd++)
         r = has_stderr ? posix_spawn_file_actions_adddup2(actions, STDERR_FILENO, fd)

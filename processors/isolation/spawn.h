@@ -33,7 +33,7 @@ int spawn_worker(const char *program, const char *label, int stage, int input, p
 /* Wait until the process has ended, but leave it as a zombie, so that no other process gets its
  * number. Returns a text such as "was killed by SIGSEGV" in `to`. */
 const char *spawn_wait(pid_t pid, char *to, size_t size);
-/* Remove a process that spawn_wait has seen. */
+/* Reap the zombie that spawn_wait has left. */
 void spawn_reap(pid_t pid);
 
 #endif

@@ -2,8 +2,8 @@
 #ifndef PROCESSORS_ISOLATION_WORKER_MAIN_H
 #define PROCESSORS_ISOLATION_WORKER_MAIN_H
 
-/* Serve the broker at the descriptors of spawn.h until it ends. Does not return. If these
- * descriptors are missing, prints a message and returns an exit status. */
+/* Serve the broker over the descriptors of spawn.h, and exit when the broker ends. Returns only if
+ * these descriptors are missing: it then prints a message and returns an exit status. */
 int worker_main(void);
 
 #endif

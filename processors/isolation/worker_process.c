@@ -1,9 +1,9 @@
 /*
  * The broker's side of a worker process. See worker_process.h.
  *
- * The socket ends with the process. So each wait for an answer also ends when the process has died,
- * or when worker_process_kill has killed it. `stage` is in memory that both processes share. The
- * plugin can write anything into it, at any time. So the broker reads it only in
+ * The socket closes when the process ends. So each wait for an answer also ends when the process
+ * has died, or when worker_process_kill has killed it. `stage` is in memory that both processes
+ * share. The plugin can write anything into it, at any time. So the broker reads it only in
  * worker_process_progress and, after the death of the process, in record_in_hand.
  */
 #include "processors/isolation/worker_process.h"
@@ -34,12 +34,12 @@
 enum {
     TEXT_SIZE = 300,
     ERROR_SIZE = 1024,
-    SILENT_CHECKS = 10,         /* how often silent_ms is divided to look for progress */
+    SILENT_CHECKS = 10,         /* checks for progress per silent_ms */
     LOADED_MAX = 1 << 20,       /* most bytes of declarations, or of an error message */
     DECLARATIONS_MAX = 4 << 20, /* most memory for the declarations */
 };
 
-/* task_remote after TASK_END */
+/* The value of task_remote for a task that TASK_END has closed. */
 #define CLOSED UINT64_MAX
 
 struct worker_process {
@@ -70,8 +70,8 @@ static enum task_callback running_callback(const struct task_stage *stage)
     return running >= 0 && running < CALL_COUNT ? (enum task_callback)running : CALL_NONE;
 }
 
-/* End the process. `fault` says which rule it has broken; NULL: it has ended by itself, or was
- * killed. Stores the reason for messages in `to`. */
+/* Kill and reap the process, and write the reason for messages to `to`. `fault` names the invalid
+ * data that the process has sent. It is NULL if the process has ended by itself or was killed. */
 static void end_process(struct worker_process *process, const char *fault, char *to, size_t size)
 {
     char how[TEXT_SIZE];
@@ -108,7 +108,7 @@ static struct task_place record_in_hand(const struct task_stage *stage, struct t
     return result_place_is_sent(task, &place) ? place : none;
 }
 
-/* Handle the death of the process during a job. */
+/* Clean up after the process died or misbehaved during a job, and set the result to TASK_LOST. */
 static void lose_task(struct worker_process *process, struct task *task, const char *fault)
 {
     struct task_result *result = task_edit_result(task);
@@ -365,8 +365,8 @@ static void check_idle_process(struct worker_process *process)
         end_process(process, NULL, text, sizeof(text));
 }
 
-/* Open a task in the process. If there is no process, start one. Returns 0, or -errno with a reason
- * in the task if there still is none. */
+/* Open a task in the worker process, and start the process first if necessary. Returns 0, or -errno
+ * with a reason in the task's result if the process can't be started. */
 static int open_task(struct worker_process *process, struct task *task)
 {
     struct task_result *result = task_edit_result(task);
@@ -432,8 +432,8 @@ static void wait_for_answer(struct worker_process *process)
     }
 }
 
-/* Wait for the result of a job, and store it in the task. Returns 0; -EBADMSG if the result is not
- * valid, with *ret_fault; or another error if the process has died. */
+/* Wait for the result of a job, and store it in the task. Returns 0 on success. Returns -EBADMSG
+ * and sets *ret_fault if the result is invalid. Any other error means that the process has died. */
 static int receive_result(
     struct worker_process *process, struct task *task, enum task_job job, const char **ret_fault)
 {

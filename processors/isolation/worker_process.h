@@ -38,8 +38,9 @@ struct worker_process_config {
     const char *file;  /* the name of the plugin for messages */
     size_t memory_max; /* limit for the memory of the process in bytes; 0: none */
     int load_ms;       /* time limit for loading the plugin; 0: WORKER_PROCESS_LOAD_MS */
-    /* Kill the process if it makes no progress for this long while no callback is running: the
-     * plugin has damaged it. 0: WORKER_PROCESS_SILENT_MS. (The caller limits callbacks.) */
+    /* Kill the process if it makes no progress for this long outside a callback, which means that
+     * the plugin has damaged it. 0: WORKER_PROCESS_SILENT_MS. Time limits for callbacks are up to
+     * the caller. */
     int silent_ms;
     const struct secret_paths *secrets; /* must outlive the process; NULL: none */
 };
@@ -57,20 +58,20 @@ int worker_process_copy(
 void worker_process_destroy(struct worker_process *process);
 
 /* Return what the plugin declares, checked by module_check and valid until worker_process_destroy.
- * The callbacks in it only fail. */
+ * Its callbacks are stubs that always fail. */
 const mr_module *worker_process_module(const struct worker_process *process);
 /* Return which limits of sandbox.h the process lacks, as "without ...", or NULL. */
 const char *worker_process_warning(const struct worker_process *process);
-/* Choose the processor of the module and its configuration, which settings_init must have accepted
- * for the module above. The names of internal topics begin with `instance`. Call it before the
- * first job. Does not block. */
+/* Choose the processor of the module and its configuration. settings_init must already have
+ * accepted these settings for the module that worker_process_module returns. The names of internal
+ * topics begin with `instance`. Call it before the first job. Does not block. */
 void worker_process_choose(struct worker_process *process, const char *declared_name,
     const char *instance, const struct setting *settings, size_t count);
 
-/* Return a pool on the loop's thread. The worker process gets record batches in buffers of this
- * pool without a copy. */
+/* Return the pool of shared buffers, for use on the loop's thread. Record batches in these buffers
+ * reach the worker process without a copy. */
 struct buffer_pool *worker_process_buffers(struct worker_process *process);
-/* Free the memory of this pool, unless its buffers are in use. */
+/* Free the memory of the pool of shared buffers, unless a buffer is in use. */
 void worker_process_trim(struct worker_process *process);
 
 /*
@@ -83,10 +84,11 @@ void worker_process_trim(struct worker_process *process);
  */
 void worker_process_run(struct worker_process *process, struct task *task, enum task_job job);
 
-/* On any thread: kill the process. A running job then returns TASK_LOST with the reason `why`. */
+/* Kill the process. A running job then returns TASK_LOST with the reason `why`. Any thread may call
+ * this. */
 void worker_process_kill(struct worker_process *process, const char *why);
-/* On any thread: return a number that rises with each record and callback, and the callback that is
- * running. */
+/* Return a number that rises with each record and callback, and set *ret_running to the running
+ * callback. Any thread may call this. */
 uint64_t worker_process_progress(
     const struct worker_process *process, enum task_callback *ret_running);
 
