@@ -14,23 +14,23 @@
 enum { LOADER_ERROR_SIZE = 1024 };
 
 struct loader_result {
-    void *handle;            /* unless it is NULL, it is passed to `close`, also after an error */
+    void *handle;            /* if not NULL, passed to `close`, even after an error */
     const mr_module *module; /* the caller checks and copies it */
     char error[LOADER_ERROR_SIZE];
 };
 
 struct loader {
-    const char *suffix; /* of the names of its files, without the dot; case does not matter */
-    /* Its plugins can crash or reach the system, so they run in a worker process. A trusted one is
-     * first tried in a child process. */
+    const char *suffix; /* file name suffix, without the dot; case does not matter */
+    /* The loader's plugins are native code that can crash or make system calls, so they run in a
+     * worker process. A trusted plugin runs in the broker, after a trial in a child process. */
     bool needs_isolation;
-    /* If not NULL, "builtin:<suffix>" loads the text in this setting. Only for a loader with
-     * open_text that needs no isolation. */
+    /* If `setting` is not NULL, the file name "builtin:<suffix>" loads the text of that setting.
+     * Allowed only for a loader that has open_text and needs no isolation. */
     const char *setting, *setting_help;
-    /* Return what is wrong with the content of a file, or NULL, without running it. May be NULL. */
+    /* Check a file's content without running it. Returns an error text or NULL. May be NULL. */
     const char *(*fault)(struct bytes content);
-    /* Open a file, or its text as UTF-8; a loader has one of the two. Returns 0, or -errno with a
-     * message in the result. */
+    /* A loader has exactly one of these: open_file takes a path, and open_text takes the file's
+     * content as UTF-8. Both return 0, or -errno with a message in the result. */
     int (*open_file)(const char *path, struct loader_result *result);
     int (*open_text)(struct bytes text, struct loader_result *result);
     void (*close)(void *handle);

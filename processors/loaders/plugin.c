@@ -47,7 +47,7 @@
 
 #define BUILTIN "builtin:"
 
-/* The first one also takes the files whose suffix no loader has. */
+/* The first loader is the default for files with an unknown suffix. */
 static const struct loader *const loaders[] = { &shared_object_loader, &sql_loader };
 
 struct report {
@@ -188,8 +188,8 @@ static bool plugin_is_copied(const char *path, const struct out *content)
 
 /* ---- calling a loader ------------------------------------------------------------------------ */
 
-/* Keep what a loader has opened with this status, and copy the declarations of the module. After an
- * error, the result has the message, and the caller must close the plugin. */
+/* Store a loader's handle in the plugin. If the loader's `status` is 0, also copy the module's
+ * declarations. After an error, `result` has the message, and the caller must close the plugin. */
 static int plugin_use(
     struct plugin *plugin, const struct loader *loader, struct loader_result *result, int status)
 {

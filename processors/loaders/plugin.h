@@ -26,8 +26,8 @@ struct plugin {
     const mr_module *module;   /* made by module_copy; valid until plugin_close */
     struct arena declarations; /* memory of `module` */
     const struct loader *loader;
-    void *handle; /* of the loader; or NULL */
-    char *path;   /* of the private copy; or NULL */
+    void *handle; /* the loader's handle, or NULL */
+    char *path;   /* path of the private copy, or NULL */
 };
 
 /* Return whether a file of this name must run in a worker process, unless it is trusted. */
@@ -37,12 +37,12 @@ bool plugin_needs_isolation(const char *file);
  * it from the text of a setting. */
 struct plugin_builtin {
     const char *file;
-    const mr_module *const *modules; /* those in the program, with NULL at the end; or NULL */
+    const mr_module *const *modules; /* modules linked into the program, NULL-terminated; or NULL */
     const struct setting *settings;
     size_t setting_count;
 };
 bool plugin_is_builtin(const char *file);
-/* Open it into a zeroed plugin. Returns 0, or -errno with a message in `error`. */
+/* Open a built-in module into a zeroed `plugin`. Returns 0, or -errno with a message in `error`. */
 int plugin_open_builtin(struct plugin *plugin, const struct plugin_builtin *builtin, char *error,
     size_t error_size) MUST_CHECK;
 
@@ -55,7 +55,7 @@ int plugin_open(struct plugin *plugin, const char *file, const char *dir, char *
  * -errno with a message in `error`. */
 int plugin_load(struct plugin *plugin, const char *path, const char *file, char *error,
     size_t error_size) MUST_CHECK;
-/* Check `file`, and load it as plugin_load does, but without a copy. For commands. */
+/* Check `file`, and load it as plugin_load does, but without a copy. For command-line tools. */
 int plugin_load_file(
     struct plugin *plugin, const char *file, char *error, size_t error_size) MUST_CHECK;
 /* The private copy of a plugin that runs in a worker process. */
