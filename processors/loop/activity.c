@@ -21,8 +21,8 @@ static int64_t newest_time(const struct task_loop *loop)
     return newest;
 }
 
-/* Return when to look again whether the wall clock has advanced by wait_ms. It may be set forward
- * in the meantime. */
+/* Return the monotonic time at which to check whether the wall clock has advanced by wait_ms. The
+ * wait is limited, because the wall clock may be set forward in the meantime. */
 static int64_t wall_wait_until(int64_t now_ns, int64_t wait_ms)
 {
     return clock_after_ms(now_ns, int64_min(wait_ms, WALL_CHECK_MS));
@@ -37,7 +37,7 @@ static bool is_caught_up(const struct task_loop_input *input)
 
 int64_t activity_silence_ns(const struct task_loop *loop)
 {
-    bool waited = true; /* writers of internal topics have waited before they are idle */
+    bool waited = true; /* all inputs are internal, so their writers already waited idle.ms */
     if (loop->quiet_since_ns < 0)
         return INT64_MAX;
     for (size_t i = 0; i < loop->request->input_count; i++)
@@ -110,8 +110,8 @@ static int64_t active_until(struct task_loop_input *input, struct partition_cloc
     const struct writers_moment *moment)
 {
     bool behind = clock.time < moment->newest;
-    /* A single record after a long pause leaves the time as it was. So if the others had stopped to
-     * wait for this input, they don't start again. */
+    /* A single record after a long pause is unconfirmed and does not advance the input's time. So
+     * it does not restart the wait for this input. */
     bool restart = input->advanced && clock.unconfirmed == TASK_NO_TIME;
     input->advanced = false;
     if (!behind || restart)
@@ -233,7 +233,7 @@ struct writer_statement activity_statement(
 {
     struct writer_statement statement = { .task = task_index(loop->task), .time = stated };
     if (loop->result->next_due <= loop->result->progress.watermark)
-        return statement; /* results for times that have passed are still to come */
+        return statement; /* results up to the watermark are still to be written */
     int64_t time = loop->result->progress.watermark;
     if (bounded) {
         statement.idle = loop->result->finished;

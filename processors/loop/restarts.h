@@ -12,7 +12,7 @@
 
 enum {
     RESTARTS_KILLS_MAX = 3, /* a record that has killed this many processes in a row is skipped */
-    RESTARTS_AT_ONCE = 3,   /* the first restarts without a commit between them have no delay */
+    RESTARTS_AT_ONCE = 3,   /* this many restarts after a commit have no delay */
     RESTARTS_DELAY_MS = 10, /* delay of the next restart; doubles with each further one */
     RESTARTS_DELAY_MAX_MS = 30000,
 };

@@ -21,8 +21,9 @@
 #define SAVED_TASK_STATEMENT_HEADER "millrace.statement"
 
 struct saved_task {
-    /* The ids of its inputs mean nothing. The id of a changelog names the numbering of its offsets,
-     * for copies on local disks; it must be set to zero when the offsets are translated. */
+    /* The topic ids of the checkpoint's inputs are not used. The id of a changelog identifies the
+     * numbering of its offsets, for copies on local disks. Set it to zero when translating the
+     * offsets. */
     struct task_checkpoint checkpoint;
     struct bytes *inputs;     /* the topic of each input of the checkpoint */
     struct bytes *changelogs; /* the topic of each store */

@@ -2,7 +2,8 @@
  * task_loop.h - runs a task: adds chunks, decides when a step is needed, and takes its result.
  *
  * The loop has no I/O, clock or thread, so the broker, a Kafka cluster and `process test` follow
- * the same rules. Its owner reads the inputs, runs the jobs and commits:
+ * the same rules. The owner (the code that uses the loop) reads the inputs, runs the jobs and
+ * commits:
  *
  *     task_loop_add_chunk, task_loop_update_input    what was read, and what is left to read
  *     activity_update, activity_wall_timer           how time advances (activity.h)
@@ -42,8 +43,8 @@ struct task_loop_input {
 
 struct task_loop {
     struct task *task;
-    struct task_request *request;     /* of the task */
-    const struct task_result *result; /* of the task */
+    struct task_request *request;     /* the task's request */
+    const struct task_result *result; /* the task's result */
     struct task_loop_input *inputs;   /* in the order of the request */
     struct task_logger logger;
     /* Something has changed since the last step began. The owner can set this, too. */
@@ -59,24 +60,26 @@ void task_loop_init(struct task_loop *loop, const struct task_settings *settings
     struct task_logger logger);
 /* Destroy the task. Run TASK_END first. Accepts a zeroed struct. */
 void task_loop_done(struct task_loop *loop);
-/* Add an input, as task_add_input does. Returns its `writers`. */
+/* Add an input, as task_add_input does. Returns its `writers`; NULL unless the topic is
+ * internal. */
 struct writers *task_loop_add_input(struct task_loop *loop, uint16_t input, int32_t partition,
     struct uuid topic, const struct task_checkpoint_input *saved);
 
-/* Return whether an input can take a chunk, if it is to hold about `bytes`. A job may be
- * running. */
+/* Return whether an input can take another chunk: it holds less than `bytes`, or fewer than
+ * TASK_LOOP_CHUNKS chunks. This may be called while a job is running. */
 bool task_loop_has_room(const struct task_loop *loop, size_t input, size_t bytes);
 /* Add the next chunk of an input, as task_add_chunk does. */
 void task_loop_add_chunk(struct task_loop *loop, size_t input, struct task_chunk chunk);
 
-/* How far the owner has read an input. */
+/* How far the loop's owner has read an input. */
 struct input_reading {
-    int64_t next_offset; /* after all that it has read */
-    bool queued;         /* it has read chunks that it has not added yet */
+    int64_t next_offset; /* the offset after the last read */
+    bool queued;         /* some chunks are read but not yet added to the task */
     bool stored;         /* the partition has records from next_offset on */
 };
-/* Update what the task knows about an input. Offsets that were read but gave no chunk are skipped.
- * Returns whether the next step will do so; that alone does not make a step needed. */
+/* Update what the task knows about an input. If reads have passed offsets without yielding a chunk,
+ * the next step skips these offsets. Returns whether there are such offsets. They alone do not set
+ * step_needed. */
 bool task_loop_update_input(struct task_loop *loop, size_t input, struct input_reading reading);
 /* Return whether the task has processed the records that its tables had at the first start. */
 bool task_loop_has_read_tables(const struct task_loop *loop);
@@ -87,10 +90,10 @@ static inline bool task_loop_step_is_due(const struct task_loop *loop, int64_t n
 }
 /* Complete the request for TASK_STEP. */
 void task_loop_begin_step(struct task_loop *loop, int64_t wall_ms);
-/* After each job: release the finished chunks, and log the plugin's lines. */
+/* Release the finished chunks, and log the plugin's lines. Call it after each job. */
 void task_loop_end_job(struct task_loop *loop);
-/* After task_loop_end_job for TASK_STEP: decide whether another step is needed, and when. Returns
- * the status. The owner must handle TASK_SEALED, TASK_FAILED and TASK_LOST. */
+/* Decide whether another step is needed, and when. Call it after task_loop_end_job for a TASK_STEP.
+ * Returns the step's status. The owner must handle TASK_SEALED, TASK_FAILED and TASK_LOST. */
 enum task_status task_loop_end_step(struct task_loop *loop, int64_t now_ns);
 
 #endif

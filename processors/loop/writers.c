@@ -125,7 +125,7 @@ int64_t writers_newest_time(const struct writers *writers)
     return newest;
 }
 
-/* Return until when a writer counts; INT64_MAX: until something changes. */
+/* Return the time from which a writer is ignored; INT64_MAX: not until something changes. */
 static int64_t counts_until(struct writer *writer, const struct writers_moment *moment)
 {
     if (!writer->idle || !moment->caught_up || writer->time >= moment->newest) {

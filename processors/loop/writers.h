@@ -2,10 +2,10 @@
  * writers.h - the times of the tasks that write an internal topic, as a reader of one partition
  * knows them.
  *
- * Each writing task states in all partitions how far its time has come. A statement is a control
- * batch, which Kafka clients skip. It holds for all records of this task that follow in the
- * partition: none of them belongs to a time before it (see record_clock.h). So the time of the
- * partition is the lowest time of all its writers, and neither the speed of the writers nor the
+ * Each writing task sends its watermark to all partitions. This watermark message, or "statement",
+ * is a control batch, which Kafka clients skip. It holds for all records of this task that follow
+ * in the partition: none of them belongs to a time before it (see record_clock.h). So the time of
+ * the partition is the lowest time of all its writers, and neither the speed of the writers nor the
  * order in which their records arrive matters.
  *
  * A writer is idle when its own inputs had no new records for idle.ms, and no window of it is open.
@@ -34,7 +34,7 @@ void writer_statement_write(
 struct writer {
     int64_t time;
     bool idle;
-    /* since when it holds the time back although it is idle; -1: it does not */
+    /* since when this idle writer has held the reader's time back; -1: it does not */
     int64_t behind_since_ns;
 };
 
@@ -42,7 +42,7 @@ struct writer {
 struct writers {
     struct writer *all; /* by number of the task */
     size_t count;
-    /* statements in records that are not processed yet, oldest first */
+    /* Statements at offsets that the task has not reached yet, oldest first. */
     struct writers_ahead {
         int64_t offset;
         struct writer_statement statement;
@@ -54,7 +54,8 @@ void writers_done(struct writers *writers);
 /* Take the statements from record batches that were read. Returns whether the batches have other
  * records. */
 bool writers_read(struct writers *writers, struct bytes batches);
-/* Apply the statements before the offset `position`, up to which everything is processed. */
+/* Apply the statements before `position`, the offset up to which the task has processed the
+ * input. */
 void writers_pass(struct writers *writers, int64_t position);
 
 /* Return whether all writers are known and idle. */
@@ -69,10 +70,10 @@ struct writers_moment {
     bool caught_up; /* the reader has processed all records of the partition */
     bool silence;   /* no input of the reader has had a new record for idle_ns */
 };
-/* Find the writers that count, which are all except those that have been idle for idle_ns while the
- * time of others was ahead. Sets *ret_time to their lowest time. If no writer counts, sets it to
- * the greatest time of all, and *ret_active to false. Returns when a further writer stops to count,
- * or INT64_MAX. */
+/* Compute the time of the partition. A writer is ignored once it has been idle for idle_ns while
+ * the time of others was ahead. *ret_time is the lowest time of the remaining writers. If none
+ * remains, *ret_time is the greatest time of all writers, and *ret_active is false. Returns when
+ * the next writer will be ignored, or INT64_MAX. */
 int64_t writers_update(struct writers *writers, const struct writers_moment *moment,
     int64_t *ret_time, bool *ret_active);
 
