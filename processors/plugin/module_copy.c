@@ -64,7 +64,8 @@ static bool members_are_known(
     return true;
 }
 
-/* Return a copy of a struct with `known` bytes. `place` names the declaration for messages. */
+/* Copy a struct that must have at least `least` bytes into a new one of `known` bytes, its size in
+ * this version. `place` names the declaration for messages. */
 static void *copy_struct(
     struct copying *copying, const void *from, size_t least, size_t known, const char *place)
 {

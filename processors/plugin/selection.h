@@ -9,7 +9,7 @@
 
 struct selected_processor {
     char *name;
-    struct task_settings settings; /* has CODEC_NONE, because the command's producer compresses */
+    struct task_settings settings; /* uses CODEC_NONE: the command's producer compresses */
     enum codec compression;
     char **targets; /* see targets_name */
     size_t target_count;
@@ -23,9 +23,9 @@ struct selection {
     size_t given_count;
 };
 
-/* Select processors by `name`, as in struct processors_load. Each gets those of the settings
- * (KEY=VALUE) that it has; these texts must outlive the selection. Returns 0, or -EINVAL with a
- * message in `error`. Call selection_done in any case. */
+/* Select processors by `name`, as in struct processors_load. Each processor gets those `settings`
+ * (KEY=VALUE) whose keys it accepts. The texts must outlive the selection. Returns 0, or -EINVAL
+ * with a message in `error`. Call selection_done even after an error. */
 int selection_init(struct selection *selection, const mr_module *module, const char *name,
     const char *const *settings, size_t setting_count, char *error, size_t error_size) MUST_CHECK;
 void selection_done(struct selection *selection);

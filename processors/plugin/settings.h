@@ -132,7 +132,7 @@ static inline bool settings_output_is_internal(const struct task_settings *setti
 {
     return settings->processor->outputs[output]->flags & MR_TOPIC_INTERNAL;
 }
-/* Return the name of a store in `millrace process query`. */
+/* Return the name by which `millrace process query` refers to a store. */
 const char *settings_store_name(const struct store_spec *store);
 /* Return the length of a list that ends with NULL; 0 for a NULL list. */
 size_t settings_list_count(const void *const *list);

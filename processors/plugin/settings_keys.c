@@ -1,4 +1,5 @@
-/* Finds out which settings a processor has, to distribute those of a module. See settings.h. */
+/* Checks which setting keys a processor accepts, so that a module's settings can be distributed to
+ * its processors. See settings.h. */
 #include <string.h>
 
 #include "processors/plugin/settings.h"

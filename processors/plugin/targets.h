@@ -11,12 +11,12 @@
 /* Return the names in the order of task.targets: outputs, changelogs, dead letters. The caller
  * frees each name and the array. */
 char **targets_name(const struct task_settings *settings, const char *processor, size_t *ret_count);
-/* Check that the names are short enough, and that no topic is used twice, also as an input. Returns
- * 0, or -EINVAL with a message in `error`. */
+/* Check that the names are short enough, and that no topic occurs twice among the targets and the
+ * inputs. Returns 0, or -EINVAL with a message in `error`. */
 int targets_check(const struct task_settings *settings, char *const *targets, size_t count,
     char *error, size_t error_size) MUST_CHECK;
-/* Check that the inputs with MR_IN_COPARTITION bring each key to the same one of `tasks` tasks.
- * `partitions` has the number of each input. Returns 0, or -EINVAL with a message in `error`. */
+/* Check that all inputs with MR_IN_COPARTITION send a given key to the same task. `partitions` has
+ * the partition count of each input. Returns 0, or -EINVAL with a message in `error`. */
 int targets_check_joined(const struct task_settings *settings, const int32_t *partitions,
     int32_t tasks, char *error, size_t error_size) MUST_CHECK;
 
