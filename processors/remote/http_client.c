@@ -64,7 +64,7 @@ int http_client_load(struct http_client *client, char *error, size_t error_size)
     struct http_client loaded;
     _Static_assert(sizeof(loaded) == sizeof(functions), "one pointer for each function");
     memcpy(&loaded, functions, sizeof(functions));
-    /* Without this call, the first curl_easy_init would do it. */
+    /* Initialize explicitly; otherwise the first curl_easy_init would do so. */
     if (loaded.global_init(CURL_GLOBAL_ALL)) {
         (void)snprintf(error, error_size, "libcurl cannot be initialized");
         return -ENOPKG;

@@ -1,5 +1,5 @@
 /*
- * http_client.h - fetches a text by HTTP or HTTPS, with libcurl. It can also send one.
+ * http_client.h - blocking GET and POST requests over HTTP or HTTPS, with libcurl.
  *
  * The library is loaded when it is first needed, so a broker that fetches nothing starts faster and
  * works without it. Redirects are not followed, and proxies of the environment are not used.
@@ -38,8 +38,8 @@ struct http_request {
 /* Load and initialize libcurl. It stays loaded. Returns 0, or -ENOPKG with a message in `error`.
  * Before libcurl 7.84, the first call in a process must end before another one begins. */
 int http_client_load(struct http_client *client, char *error, size_t error_size) MUST_CHECK;
-/* Send a request, and block until the response is complete. Returns 0; -EIO with a message in
- * `error`; -ENOMEM. */
+/* Send a request, and block until the response is complete. Returns 0, -ENOMEM, or -EIO with a
+ * message in `error`. */
 int http_client_send(const struct http_client *client, struct http_request *request, char *error,
     size_t error_size) MUST_CHECK;
 

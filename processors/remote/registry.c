@@ -442,7 +442,8 @@ int registry_schema(struct registry *registry, uint32_t id, const struct registr
 
 /* ---- subjects -------------------------------------------------------------------------------- */
 
-/* Send a request about the versions of a subject. `version`: "", or the end of the path. */
+/* Send a request to /subjects/SUBJECT/versions. `version` is appended to this path; it may be
+ * "". */
 static int fetch_subject(struct fetch *fetch, struct bytes subject, const char *version,
     struct bytes sent, struct out *text, struct json_values *values, int64_t *ret_id)
 {

@@ -77,8 +77,8 @@ int registry_newest(struct registry *registry, struct bytes subject,
 int registry_register(struct registry *registry, struct bytes subject, enum registry_format format,
     struct bytes text, const struct registry_schema **ret, char *error,
     size_t error_size) MUST_CHECK;
-/* Store and return the schema with which the caller writes its records. The getter returns NULL
- * until one is stored. */
+/* registry_keep_written stores the schema with which the caller writes its records.
+ * registry_written returns that schema, or NULL if none is stored yet. */
 void registry_keep_written(struct registry *registry, const struct registry_schema *schema);
 const struct registry_schema *registry_written(struct registry *registry);
 /* Return the part of the URL that is safe to show in messages. */
