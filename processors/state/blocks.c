@@ -46,8 +46,8 @@ static uint32_t *word_before(const struct blocks *blocks, block_ref block)
     return (uint32_t *)blocks_at(blocks, block) - 1;
 }
 
-/* Return the word after a block of `units`. This can be the end of the chunk, which has
- * no block_ref. */
+/* Return the word after a block of `units`. This can be the last word of the chunk, for which there
+ * is no block_ref. */
 static uint32_t *word_after(const struct blocks *blocks, block_ref block, uint32_t units)
 {
     return word_before(blocks, block) + (size_t)units * (BLOCK_UNIT / sizeof(uint32_t));

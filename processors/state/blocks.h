@@ -31,8 +31,8 @@ struct blocks {
     block_ref front;              /* free memory from which most blocks are cut */
     uint32_t front_units;
     size_t bytes; /* memory in use, including free blocks */
-    /* A block at which the owner continues a walk. If that block is freed and merged with others,
-     * `cursor` moves to the merged block. */
+    /* The block at which the allocator's user continues its walk with blocks_next. If that block is
+     * freed and merged with others, `cursor` moves to the merged block. */
     block_ref cursor;
 };
 
@@ -51,7 +51,7 @@ static inline void *blocks_at(const struct blocks *blocks, block_ref block)
 
 /* The header word of a block holds its size in units, header included, and two flags. */
 enum { BLOCK_SIZE_MASK = (1 << 30) - 1 };
-/* Return the usable size of a block. It exceeds a request of 5 bytes or more by at most 15. */
+/* Return the usable size of a block. If at least 5 bytes were requested, it is at most 15 more. */
 static inline size_t block_size(const void *memory)
 {
     uint32_t units = ((const uint32_t *)memory)[-1] & BLOCK_SIZE_MASK;

@@ -59,7 +59,8 @@ struct store_ops {
     /* Free everything. The undo log must have no entries for the store. */
     void (*destroy)(struct state_store *store);
     /* Call `each` with the row of every change of this write batch, in the order of first change.
-     * It can also write old rows again, so that the start of the changelog is no longer needed. */
+     * It may also pass unchanged old rows, which are then written again, so that the start of the
+     * changelog is no longer needed. */
     void (*each_change)(struct state_store *store, store_row_fn *each, void *context);
     /* Forget which rows have changed, at the end of a write batch. Called before undo_log_discard,
      * or after undo_log_rollback(undo_log, 0). */
@@ -75,11 +76,13 @@ struct store_ops {
     void (*expire)(struct state_store *store, int64_t time);
     /* Read rows for a query: see store_read.h. */
     void (*read)(struct state_store *store, struct store_read *read);
-    /* Load the rows of these keys into the cache, because they will probably be used soon. Keys can
-     * be null, or missing in the store. NULL: the store can't do this. */
+    /* Prefetch the rows of these keys into the CPU cache, because they will probably be used soon.
+     * A key may be null, or missing from the store. This member is NULL if the store can't
+     * prefetch. */
     void (*prefetch)(const struct state_store *store, const struct bytes *keys, size_t count);
-    /* Return the row's own key within a changelog key (data NULL: it has none); see HOME_ROW_KEY.
-     * If this function is NULL, the two keys are the same. */
+    /* Return the part of a changelog key that is the row's own key (see HOME_ROW_KEY). Its data is
+     * NULL if the row has no key. If this member is NULL, the whole changelog key is the row's
+     * key. */
     struct bytes (*own_key)(struct bytes changelog_key);
 };
 

@@ -19,7 +19,7 @@
 enum {
     STATE_NUMBER = 1, /* `number`; without this flag: `value` */
     STATE_WINDOW = 2, /* `start` and `end` */
-    STATE_TIME = 4,   /* `time`, which is that of a value in a timed store or of a timer */
+    STATE_TIME = 4,   /* `time`: the time of a timer, or of a value in a timed store */
     STATE_TIMER = 8,  /* `clock` and `tag`, and no value */
 };
 
@@ -40,7 +40,8 @@ struct state_cursor {
 
 struct store_read {
     struct bytes key; /* read only the rows with this key; data NULL: all rows */
-    /* Read only the windows that contain this time, and the values that a timed store had then. */
+    /* Read only the windows that contain this time, and a timed store's values as of this time.
+     * READ_ALL_TIMES: no such limit. */
     int64_t time;
     struct state_cursor cursor;
     /* Work budget: the store lowers it for each row that it visits, and returns at 0 or less. */

@@ -1,11 +1,11 @@
 /*
  * due_queue.h - finds the rows of a key-value table that are due next, such as timers and sessions.
  *
- * The queue is not updated when rows change. Instead, its owner checks the row when an
- * item becomes the first one. If the row is gone, it drops the item. If the row is due later now,
- * it adds an item for this time and drops the old one. So a row whose time moves forward needs no
- * change in the queue. The owner only has to keep this invariant: each row has an item whose time
- * is not after the row's own time.
+ * The queue is not updated when rows change. Instead, the queue's owner checks the row when its
+ * item reaches the front. If the row is gone, the owner drops the item. If the row is now due
+ * later, the owner replaces the item with one for the new time. So a row whose time moves forward
+ * needs no change in the queue. The owner only has to keep this invariant: each row has an item
+ * whose time is not after the row's own time.
  */
 #ifndef PROCESSORS_STATE_TABLES_DUE_QUEUE_H
 #define PROCESSORS_STATE_TABLES_DUE_QUEUE_H
@@ -33,7 +33,8 @@ struct due_queue {
 };
 
 void due_queue_done(struct due_queue *queue);
-/* Add an item. An undo does not remove it: it then belongs to a row that is gone or due later. */
+/* Add an item. An undo does not remove the item, which is then outdated like any other whose row is
+ * gone or due later. */
 void due_queue_push(struct due_queue *queue, const struct due_item *item);
 /* Return the first item, or NULL if the queue is empty. */
 static inline const struct due_item *due_queue_first(const struct due_queue *queue)

@@ -37,8 +37,8 @@ static void prefetch_next(const struct key_queue *queue)
     }
 }
 
-/* Find the first key of `closing`. ret->closes is exact if it is not after `until`, otherwise a
- * lower bound. Returns false if the queue is empty. */
+/* Find the first window of the first key in `closing`. ret->closes is exact if it is at most
+ * `until`. Otherwise it is a lower bound. Returns false if the queue is empty. */
 static bool find_first(struct key_queue *queue, int64_t until, struct key_window *ret)
 {
     const struct due_item *first;

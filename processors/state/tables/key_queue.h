@@ -1,11 +1,11 @@
 /*
  * key_queue.h - finds the windows that close next in a store whose windows belong to one key each:
- * sessions.h and slides.h. They come in the order of their closing time, start and key.
+ * sessions.h and slides.h. The windows come in the order of their closing time, start and key.
  *
  * A key has one item in the queue `closing`, however many windows it has. The item stays where it
  * is when the first window of the key closes later than before. It moves to the right time only
  * when it becomes the first one. So a session that grows costs no work here. Keys whose windows
- * close at the same time are taken from the queue together and sorted: `due`.
+ * close at the same time are taken from the queue together, and sorted in the array `due`.
  */
 #ifndef PROCESSORS_STATE_TABLES_KEY_QUEUE_H
 #define PROCESSORS_STATE_TABLES_KEY_QUEUE_H

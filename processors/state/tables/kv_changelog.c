@@ -1,9 +1,9 @@
 /*
  * Writes the changelog of a key-value table, and keeps it short.
  *
- * A restart reads the changelog from the oldest record that is the last one of a row. So a row that
- * never changes would keep everything that was written since. To prevent this, write batches also
- * write old rows again.
+ * A restart must read the latest record of every row, so it starts at the oldest of these records.
+ * So a row that never changes would keep everything that was written since. To prevent this, write
+ * batches also write old rows again.
  *
  * The table divides the changelog into parts, and each row has the number of its part. If all parts
  * together exceed the limit, each write batch looks for rows of the oldest part and writes them
@@ -18,8 +18,8 @@
  *     records that a restart reads   2.1 to 2.3    3.0 to 3.5    3.4 to 4.6   for each row
  *     additional records             24 to 84 %    6 to 41 %     2 to 27 %    of the changed rows
  *
- * If only few rows change after all rows were written in one run, a restart once reads up to
- * LOG_FACTOR + 2 records for each row.
+ * If only few rows change after all rows were written in one run, a restart can temporarily need up
+ * to LOG_FACTOR + 2 records for each row.
  */
 #include "processors/state/tables/kv_row.h"
 #include "protocol/base/mem.h"

@@ -112,7 +112,8 @@ bool kv_index_find(
 struct kv_slot *kv_index_slot(const struct kv_table *table, block_ref row);
 /* Return the first slot that can have this hash or a greater one. */
 const struct kv_slot *kv_index_from(const struct kv_table *table, uint32_t hash);
-/* Prefetch the slots for a hash, or, as the second stage, the row that they refer to. */
+/* kv_index_prefetch prefetches the slots for a hash. Call kv_index_prefetch_row later, to prefetch
+ * the row that the matching slot refers to. */
 void kv_index_prefetch(const struct kv_table *table, uint32_t hash);
 void kv_index_prefetch_row(const struct kv_table *table, uint32_t hash);
 void kv_index_add(struct kv_table *table, struct kv_slot *slot, uint32_t hash, block_ref row);
@@ -122,7 +123,7 @@ void kv_index_done(struct kv_table *table);
 /* ---- kv_changelog.c -------------------------------------------------------------------------- */
 
 #define KV_LOG_NEW ((struct kv_log){ .first = 1, .last = 1, .short_bytes = 256 << 10 })
-/* Note that the last record of a row is at `offset` or later. */
+/* Note that the latest changelog record of a row is at `offset` or later. */
 void kv_log_add(struct kv_table *table, block_ref ref, int64_t offset);
 /* Remove the oldest parts that have no rows. */
 void kv_log_drop_parts(struct kv_log *log);
@@ -142,8 +143,8 @@ static inline void kv_finish_restore(struct kv_table *table)
 
 /* ---- kv_scan.c ------------------------------------------------------------------------------- */
 
-/* Maintain the key order of the rows, which exists after the first scan. Call kv_order_replace when
- * a row moves to another block. */
+/* Update the sorted order of the rows, which exists only after the first scan. Call
+ * kv_order_replace when a row moves to another block. */
 void kv_order_add(struct kv_table *table, block_ref row);
 void kv_order_replace(struct kv_table *table, block_ref row, block_ref by);
 void kv_order_remove(struct kv_table *table, block_ref row);

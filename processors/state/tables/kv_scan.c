@@ -25,7 +25,7 @@ struct position {
     size_t leaf, at;
 };
 
-/* Find the first row whose key is >= `key`. It can be after the last row of a leaf. */
+/* Find the first row whose key is >= `key`. The position can be one past the last row of a leaf. */
 static struct position seek(const struct kv_table *table, struct bytes key)
 {
     size_t low = 0, high = table->leaf_count;

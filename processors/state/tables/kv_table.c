@@ -13,7 +13,7 @@
 #include "protocol/base/mem.h"
 
 struct kv_place {
-    block_ref row;       /* if the entry is unused: the next one, like kv_table.free_place */
+    block_ref row;       /* if unused: 1 + index of the next unused entry, or 0 */
     uint32_t generation; /* incremented when the row is removed */
 };
 

@@ -48,7 +48,7 @@ struct kv_slot {
 };
 struct kv_index {
     struct kv_slot *slots;
-    size_t size, spare;  /* number of slots for hashes, and of overflow slots after them */
+    size_t size, spare;  /* slots that hashes map to; overflow slots after them */
     size_t count, limit; /* rows, and how many there can be before the index grows */
 };
 
@@ -59,7 +59,7 @@ struct kv_log_part {
     size_t bytes;  /* size of all its records */
 };
 
-/* The records that a restart reads. kv_changelog.c explains how the table keeps them short. */
+/* The part of the changelog that a restart reads. kv_changelog.c explains how it is kept short. */
 struct kv_log {
     struct kv_log_part parts[KV_LOG_PARTS]; /* a ring; parts[0] is unused */
     uint8_t first, last;                    /* the oldest and the newest part */
@@ -68,7 +68,7 @@ struct kv_log {
     block_ref *again;                       /* old rows that this write batch writes again */
     size_t again_count, again_capacity;
     size_t saved;      /* rewrite budget carried over for a large old row */
-    size_t saved_next; /* `saved`, if this write batch is kept */
+    size_t saved_next; /* the next value of `saved`, unless the write batch is undone */
 };
 
 /* A changelog record whose row is not in the index yet: see kv_restore.c. */
@@ -121,17 +121,17 @@ struct bytes kv_table_get(const struct kv_table *table, struct bytes key, int64_
 /* Load the rows of up to KV_PREFETCH_MAX keys into the cache, because they will probably be used
  * soon. Keys can be null, or missing in the table. */
 void kv_table_prefetch(const struct kv_table *table, const struct bytes *keys, size_t count);
-/* Find a row that has no time to live. Returns its value; data is NULL if it does not exist. *ret
- * is for kv_table_change, and valid until the table changes. */
+/* Look up a key in a table without a time to live. Returns its value; data is NULL if the key does
+ * not exist. *ret is for kv_table_change, and is valid until the table changes. */
 struct bytes kv_table_find(struct kv_table *table, struct bytes key, struct kv_slot **ret);
 /* Set the row that kv_table_find has found. row->value must be valid and not null. */
 void kv_table_change(struct kv_table *table, struct kv_slot *slot, const struct store_row *row);
 /* Set a row, or delete it if row->value.data is NULL. Key and value may point into this table.
  * Returns -EINVAL if the key is null or too long, or if the value is too long. */
 int kv_table_put(struct kv_table *table, const struct store_row *row) MUST_CHECK;
-/* Add `delta` to the count of at->key, which is 0 if there is no row, or if its time to live has
- * ended at `now`, and return it in *ret. at->value is not used. Counts are 8 bytes, big-endian.
- * Returns -ERANGE if the count overflows, or -EINVAL as kv_table_put. */
+/* Add `delta` to the count of at->key, and store the sum in *ret. A row that is missing or has
+ * expired at `now` counts as 0. at->value is not used. Counts are 8 bytes, big-endian. Returns
+ * -ERANGE if the count overflows, or -EINVAL as kv_table_put does. */
 int kv_table_add(struct kv_table *table, const struct store_row *at, int64_t delta, int64_t now,
     int64_t *ret) MUST_CHECK;
 
@@ -161,8 +161,8 @@ void kv_scan_begin(
 /* Return the next row. Returns false at the end, or if the table has changed. */
 bool kv_scan_next(struct kv_scan *scan, struct store_row *ret);
 
-/* Drop rows whose time to live has ended at `time`: most of them, the others in later calls. The
- * undo log must have no entries for this table. */
+/* Drop rows whose time to live has ended at `time`. Some may be left for later calls. The undo log
+ * must have no entries for this table. */
 void kv_table_expire(struct kv_table *table, int64_t time);
 
 /* Read rows for a query (store_read.h), and pass each of them to `each`, with `context`. */

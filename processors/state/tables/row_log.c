@@ -116,8 +116,8 @@ static bool add_segment(struct row_log *log, size_t size)
     return true;
 }
 
-/* Free a segment. `link` points to its number in the list of segments, `before` is the segment that
- * comes before it. */
+/* Free a segment. `link` points to its number in the list of segments. `before` is the previous
+ * segment, or 0. */
 static void free_segment(struct row_log *log, uint32_t *link, uint32_t before)
 {
     uint32_t index = *link;

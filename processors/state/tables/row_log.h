@@ -22,7 +22,7 @@ enum {
     ROW_REMOVED = 1,
     ROW_NULL = 2,   /* the value is null */
     ROW_HOME = 4,   /* has record key hashes; otherwise HOME_ROW_KEY is implied */
-    ROW_NUMBER = 8, /* the row has a number: without this flag it is 0 */
+    ROW_NUMBER = 8, /* the row stores a number (see row_tree.h); otherwise that is 0 */
 };
 struct row {
     int64_t time;
@@ -43,7 +43,7 @@ struct row_segment {
     int64_t offset;      /* its rows are in the changelog at this offset or later */
     uint64_t begin;      /* value of row_log.written when the segment began */
     int64_t newest;      /* the greatest time of its rows; the owner can lower it */
-    int64_t checked;     /* used by the owner; starts as row_log.now */
+    int64_t checked;     /* when the owner last checked it for expiry; starts as row_log.now */
 };
 
 /* A zeroed log is valid and empty. */
@@ -77,7 +77,8 @@ row_ref row_log_add(
 void row_log_undo_add(struct row_log *log, row_ref ref);
 /* Mark a row as removed. Its memory stays valid until row_log_trim or row_log_free_segments. */
 void row_log_remove(struct row_log *log, row_ref ref);
-/* Free the oldest segments that have no rows, and raise row_segment.first of the next one. */
+/* Free the oldest segments while they have no rows. Then advance row_segment.first of the oldest
+ * remaining segment past its removed rows. */
 void row_log_trim(struct row_log *log);
 /* Free all segments that have no rows. Looks at all segments. */
 void row_log_free_segments(struct row_log *log);

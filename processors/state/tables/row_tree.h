@@ -1,5 +1,6 @@
 /*
- * row_tree.h - the rows of one key in a timed table, ordered by time and number.
+ * row_tree.h - the rows of one key in a timed table, ordered by time and then by number. The number
+ * distinguishes rows with the same time.
  *
  * Most keys have one or two rows, but a key can also have millions. So the rows form a treap: a
  * binary tree that is balanced by priorities. The priority of a row is a hash of its time and

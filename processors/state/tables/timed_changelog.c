@@ -43,7 +43,8 @@ static void undo_again(struct undo_entry *undo)
 
 static const struct undo_kind again_kind = { undo_again, NULL };
 
-/* Rewrite a row, and also its key's later rows if the last is null: see timed_table_put. */
+/* Write a row to the changelog again. If the store is a table and the key's newest value is null,
+ * also write all later rows of the key, so that the null stays last: see timed_table_put. */
 static void write_again(struct timed_table *table, row_ref ref, store_row_fn *each, void *context)
 {
     const struct row_log *log = &table->log;

@@ -82,7 +82,7 @@ static void return_row(struct store_read *read, const struct row *row)
     read->each(read, &state);
 }
 
-/* Return the first value after the cursor. */
+/* Return the row of the key's first value after the cursor. */
 static row_ref find_next_value(
     const struct timed_table *table, row_ref root, const struct store_read *read)
 {
@@ -97,7 +97,8 @@ static row_ref find_next_value(
     return next;
 }
 
-/* Return the values of the key at the cursor. Returns false if the effort is used up. */
+/* Pass the values of the key at the cursor to read->each. Returns false if the effort is used
+ * up. */
 static bool read_values(const struct timed_table *table, row_ref root, struct store_read *read)
 {
     struct bytes key = row_key(row_at(&table->log, root));

@@ -225,8 +225,8 @@ static void expire_key(struct timed_table *table, struct bytes key, int64_t time
     }
 }
 
-/* Return when to check a segment for expired rows: when all its rows have expired, but at most an
- * eighth of the time to live after most of them have. */
+/* Return when to check a segment for expired rows. This is when its newest row expires, but no
+ * later than 9/8 of the time to live after the previous check. */
 static int64_t check_time(const struct timed_table *table, const struct row_segment *segment)
 {
     int64_t latest = segment->checked + table->ttl_ms + table->ttl_ms / 8;

@@ -69,7 +69,7 @@ struct timed_scan {
     struct tree_node *key; /* key scans: the next key */
     struct bytes end;      /* the keys end before this one; the caller owns the bytes */
 };
-/* Scan the values of one key whose time t is from <= t < to, oldest first, without null values. */
+/* Scan the non-null values of one key, oldest first. Only times t with from <= t < to count. */
 void timed_scan_values(struct timed_scan *scan, struct timed_table *table, struct bytes key,
     int64_t from, int64_t to, int64_t now);
 /* Scan the keys from `low` up to, but not including, `high` (data NULL: no bound), in the order of
@@ -101,7 +101,7 @@ row_ref timed_find_row(
 /* Return whether the time to live of a row has ended. `next` is the next row of its key. */
 bool timed_is_gone(const struct timed_table *table, row_ref row, row_ref next, int64_t now);
 
-/* Add a key to table->keys, remove it, or remove all. */
+/* Maintain table->keys: add one key, remove one key, or free all keys. */
 void timed_keys_add(struct timed_table *table, struct bytes key);
 void timed_keys_remove(struct timed_table *table, struct bytes key);
 void timed_keys_done(struct timed_table *table);

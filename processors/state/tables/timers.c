@@ -4,11 +4,11 @@
  * Each timer is a row of a key-value table: its key is the timer's name, its value the time. For
  * each clock, a due_queue finds the next timer.
  *
- * A timer has one current item in the queue, and its time is not after the timer's own time. If the
- * timer moves forward, the item stays, and moves only when it becomes the first one. So a timeout
- * that each record moves forward costs no work in the queue. If the timer moves back, it gets
- * another item, and the old one is outdated. When more than half of the items are outdated, the
- * queue is built again.
+ * A timer has one current item in the queue. The item's time is never after the timer's time. If
+ * the timer is postponed, the item is corrected only when it reaches the front. So a timeout that
+ * each record postpones costs no work in the queue. If the timer is set earlier, it gets another
+ * item, and the old one is outdated. When more than half of the items are outdated, the queue is
+ * built again.
  *
  * Undoing a change can restore an earlier time, or a timer whose item was dropped. So each change
  * of an existing timer adds an entry to the undo log that adds the item again if it is missing.
@@ -146,7 +146,8 @@ static void limit_outdated(struct task_timers *timers, struct due_queue *queue)
         rebuild(timers, queue);
 }
 
-/* Drop outdated items until the first one has the time of its timer. Then return this timer. */
+/* Drop outdated items until the first item has the same time as its timer, and store that timer in
+ * *ret. Returns false if there is no timer. */
 static bool first_timer(struct task_timers *timers, uint16_t clock, struct store_row *ret)
 {
     struct due_queue *queue = &timers->queues[clock];

@@ -2,7 +2,7 @@
  * report_clock.h - when a window store reports early results with MR_EMIT_EVERY: as soon as the
  * watermark has passed a multiple of every_ms.
  *
- * A round of reports can take several write batches. The checkpoint only says whether a round has
+ * A round of reports can take several write batches. The checkpoint stores only whether a round has
  * begun (`has_unreported` in window_store.h). The time of the next round follows from closed_end.
  * So the reports are the same after a restart.
  */

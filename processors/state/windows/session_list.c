@@ -41,7 +41,7 @@ static void append(struct out *list, const struct window_session *session, struc
 
 /* ---- adding a record ------------------------------------------------------------------------- */
 
-/* Combine a value into that of a session: its number, or the accumulator in `to`. */
+/* Merge a value into a session: into session->number, or into the accumulator `to`. */
 static int combine(const mr_store_decl *decl, struct window_session *session, struct out *to,
     bool first, int64_t number, struct bytes acc)
 {
@@ -65,9 +65,9 @@ static bool is_neighbour(
     return next && !has_same_limits(next, added);
 }
 
-/* Return whether a record or a migrated session joins a session. Two sessions of one old key can be
- * within the gap and yet separate, because one had already ended for the partition of the other's
- * records. They stay separate. */
+/* Return whether a record or a migrated session joins `session`. Two sessions of one old key stay
+ * separate even if they are within the gap. Such a pair arises when the first session had already
+ * ended for the partition that the second one's records came from. */
 static bool joins(const struct window_store *store, const struct window_add *add,
     const struct window_session *session)
 {

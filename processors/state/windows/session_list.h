@@ -1,9 +1,9 @@
 /*
  * session_list.h - the sessions of one key, as the store for session windows keeps them in a row.
  *
- * The list first has the open sessions, ordered by the time of their last record. No two of them
- * have the same one. Then it has the contents of early results that are outdated. The changelog
- * holds the same bytes, so all integers are little-endian.
+ * The list starts with the open sessions, ordered by the time of their last record, which is
+ * unique. After them come the outdated early results: those whose session has changed since. The
+ * changelog holds the same bytes, so all integers are little-endian.
  */
 #ifndef PROCESSORS_STATE_WINDOWS_SESSION_LIST_H
 #define PROCESSORS_STATE_WINDOWS_SESSION_LIST_H
@@ -73,8 +73,9 @@ static inline bool session_joins(const struct window_spec *spec, const struct wi
 /* Return whether the bytes, aligned to 8, are a list with at least one open session. */
 bool session_list_is_valid(struct bytes list);
 
-/* Write to `ret` the list with a record or an old session added. `acc` is scratch memory. For the
- * results see `add` in window_store.h. *ret is empty if an outdated result has no open session. */
+/* Write to `ret` a copy of `list` with a record, or a migrated session, added. `acc` is scratch
+ * memory. The return values are those of `add` in window_store.h. *ret is empty if an outdated
+ * result is added to a list with no open session. */
 int session_list_add(const struct window_store *store, struct bytes list,
     const struct window_add *add, struct out *acc, struct out *ret) MUST_CHECK;
 
@@ -86,8 +87,8 @@ const struct window_session *session_find_gone(
     struct bytes list, const struct window_session *open);
 /* Return the element that has the start and end of `id`. */
 const struct window_session *session_find(struct bytes list, const struct window_id *id);
-/* Write the list to `ret` without the session or the outdated result `id`. If `keep` is set, the
- * session stays as SESSION_REPORTED. *ret is empty if no open session is left. */
+/* Write the list to `ret` without the element `id`, which is a session or an outdated result. If
+ * `keep` is set, a session stays, as SESSION_REPORTED. *ret is empty if no open session is left. */
 void session_list_settle(struct bytes list, const struct window_id *id, bool keep, struct out *ret);
 
 #endif

@@ -98,7 +98,8 @@ static void queue_unreported(struct sessions *sessions, struct bytes key)
     row_queue_add(&sessions->unreported, kv_table_handle(&sessions->rows, key), order);
 }
 
-/* Return whether a record only changes the number and the end of the only session of its key. */
+/* Return whether the key has a single session, and the record changes only its aggregate and
+ * end. */
 static bool only_grows(
     const struct sessions *sessions, struct bytes list, const struct window_add *add)
 {

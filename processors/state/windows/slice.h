@@ -28,8 +28,8 @@ struct slice_entry {
     };
     uint64_t key_at;
     uint32_t key_len;
-    /* Number of the first window in which the value counts: see windows.h. If it is not 0, this is
-     * a partial value. */
+    /* The first window in which the value counts, as a window number: see windows.h. If `from` is
+     * not 0, the entry is called a partial value. */
     uint16_t from;
     bool dirty; /* in the `dirty` list of this write batch */
 };
@@ -72,8 +72,8 @@ struct slice {
     uint32_t rewrite_left;
 };
 
-/* Create an empty slice. `accs`: its values are accumulators. `changes`: keep the last change of
- * each entry. */
+/* Create an empty slice. With `accs`, its values are accumulators. With `changes`, it tracks the
+ * last change of each entry. */
 struct slice *slice_create(int64_t start, bool accs, bool changes);
 void slice_destroy(struct slice *slice);
 /* Return how much memory the slice takes. */
@@ -101,7 +101,7 @@ uint32_t slice_get_entry(
 /* Remove the entry that was created last. */
 void slice_remove_last(struct slice *slice);
 
-/* Replace the accumulator of an entry. `acc` is not in the slice. */
+/* Replace the accumulator of an entry. `acc` must not point into the slice. */
 void slice_set_acc(struct slice *slice, struct slice_entry *entry, struct bytes acc);
 
 static inline uint64_t slice_home(const struct slice *slice, uint32_t slot)

@@ -20,9 +20,9 @@ struct slide_key {
     uint64_t hash, home;
     struct kv_handle handle;
     size_t bytes;        /* its share of store.bytes */
-    uint32_t batch;      /* the last write batch that has changed it */
+    uint32_t batch;      /* number of the last write batch that changed this key */
     bool changed;        /* in slides.changed */
-    bool closing;        /* this write batch has closed a result */
+    bool closing;        /* this write batch has closed one of the key's results */
     int64_t closed;      /* its results up to this time are closed */
     int64_t first_dirty; /* there are no dirty points before this time */
     int64_t unreported;  /* there are no results to report before this time */

@@ -9,12 +9,12 @@
  *
  * There are no records for the removal of points: a restart ignores the points that are no longer
  * needed. CLOSED is only written if a write batch ends while results with the same closing time are
- * still open. Otherwise closed_end, which the checkpoint has, is enough.
+ * still open. Otherwise the checkpoint's closed_end is enough.
  *
- * `parts` shows where the oldest record is that a restart needs. A few points in the far future
- * would keep the changelog long. So if it is much longer than needed, the points of its oldest
- * parts are written again: each write batch does this for some keys. When all keys were visited,
- * the old records are no longer needed.
+ * `parts` tracks the offset of the oldest record that a restart needs. A few points in the far
+ * future would keep the changelog long. So if it is much longer than needed, the points of its
+ * oldest parts are written again: each write batch does this for some keys. When all keys were
+ * visited, the old records are no longer needed.
  */
 #include <errno.h>
 
@@ -26,7 +26,7 @@ enum { POINT = 0, LATE_POINT = 1, CLOSED = 2 };
 enum {
     RECORD_OVERHEAD = 33, /* bytes per changelog record, including the key's suffix */
     LOG_MIN = 100000,     /* the changelog may always have this many records */
-    LOG_FACTOR = 4,       /* further records that it may have per point */
+    LOG_FACTOR = 4,       /* plus this many records per point */
     REWRITE_BYTES_MIN = 4096,
     REWRITE_KEYS_MIN = 64,
     REWRITE_KEYS_FACTOR = 16, /* keys to visit for each changed key */

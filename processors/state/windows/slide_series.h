@@ -46,8 +46,8 @@ union slide_cache {
 
 struct slide_point {
     int64_t time;
-    /* The point counts in the results of this time and later. If it is `time`, the point has a
-     * result of its own. */
+    /* The point counts in the results at time `from` and later. If `from` equals `time`, the point
+     * also has a result of its own. */
     int64_t from;
     union slide_value value;
     bool dirty;    /* changed in this write batch */
@@ -70,11 +70,12 @@ struct slide_series {
     const mr_store_decl *decl;
     struct slide_point *points; /* ordered by time and `from` */
     size_t count, capacity;
-    size_t cached;    /* the cached values cover no points from this index on */
-    size_t low, high; /* the points of the last result that was read: a hint for the next one */
+    size_t cached;    /* no cached value depends on a point at this index or later */
+    size_t low, high; /* index range of the last result read; a search hint for the next read */
     size_t acc_bytes; /* memory for accumulators */
-    /* All points with from > time, as long as there are open results before `from`; ordered like
-     * the points. An element can be outdated: then there is no such point. */
+    /* All points with from > time, in the same order as `points`. An element is kept while there
+     * are open results before its `from`. It can be outdated, so that its point no longer
+     * exists. */
     struct slide_delay *delays;
     size_t delay_count, delay_capacity;
     struct out merged;        /* memory for merging accumulators */
@@ -93,7 +94,7 @@ static inline bool slide_is_at(
     return index < series->count && series->points[index].time == time &&
            series->points[index].from == from;
 }
-/* Return the value of a record that is the first one of its point. */
+/* Create the value of a new point from its first record. */
 union slide_value slide_value_new(struct slide_series *series, int64_t number, struct bytes acc);
 /* Combine the value of a point with that of a further record. Returns 0, -ERANGE or -ECANCELED. */
 int slide_value_add(struct slide_series *series, union slide_value value, int64_t number,

@@ -1,8 +1,9 @@
 /*
  * The store for sliding windows. See slides.h.
  *
- * The undo log has an entry for each new or changed point, and for each closed result. Hints and
- * supersets are not undone: the queues, slide_key.unreported, and which points are dirty.
+ * The undo log has an entry for each new or changed point, and for each closed result. The queues,
+ * slide_key.unreported and the dirty flags are not undone, because it is harmless if they cover too
+ * much.
  */
 #include "processors/state/windows/slides.h"
 
@@ -82,8 +83,8 @@ static void begin_batch(struct slides *slides)
     slides_log_begin_batch(slides);
 }
 
-/* Prepare a key for its first change in this write batch. Only then can points be removed, because
- * the undo log refers to points by their index. */
+/* Prepare a key for a change. Obsolete points are removed only before the key's first change in a
+ * write batch, because the undo log refers to points by their index. */
 static void begin_change(const struct slides *slides, struct slide_key *key)
 {
     struct slide_series *series = &key->series;
@@ -310,7 +311,8 @@ static int64_t ops_boundary(struct window_store *store)
 {
     struct slides *slides = slides_of(store);
     int64_t report = report_clock_next(&slides->clock, store);
-    /* Called after each record. The first item of the queue is seldom outdated. */
+    /* This runs after each record. The queue's first item is seldom outdated, so use it
+     * unchecked. */
     int64_t closing = key_queue_next(&slides->queue, TASK_NO_TIME);
     return report < closing ? report : closing;
 }

@@ -6,8 +6,9 @@
  * one result. Its window is [t - size_ms + 1, t + 1), and closes when the watermark reaches
  * t + 1 + grace_ms.
  *
- * A record that comes when its own window has ended for its partition has no result, but counts in
- * the later windows that contain it and have not ended. If there can't be any, the record is late.
+ * If a record's own window has already ended for its partition, the record has no result. It still
+ * counts in later windows that contain it and have not ended. If no such window is possible, the
+ * record is late.
  *
  *     slide_series.c   the records of one key, and how they are combined
  *     slide_keys.c     the hash table of the keys
@@ -39,8 +40,8 @@ struct slides {
     struct window_store base; /* must be the first member */
     struct slide_keys keys;
     struct key_queue queue;      /* the results that close next */
-    struct row_queue unreported; /* keys with unreported results; the time is a hash of the key */
-    struct row_queue expiring; /* keys by the time at which their last point expires, or earlier */
+    struct row_queue unreported; /* keys with unreported results, ordered by key hash */
+    struct row_queue expiring;   /* keys, by a lower bound of when their last point expires */
     struct report_clock clock;
 
     /* State of the current write batch. Points that were already obsolete when it began can be
@@ -58,8 +59,8 @@ struct slides {
     struct slide_rewrite {
         bool active;
         size_t place;       /* the next key: an index in keys.places */
-        int64_t log_offset; /* end of the changelog when the search began */
-        int64_t older_than; /* rewrites the points of parts whose log_offset is lower */
+        int64_t log_offset; /* end of the changelog when the rewrite began */
+        int64_t older_than; /* only parts with a lower log_offset are rewritten */
     } rewrite;
 };
 
@@ -103,7 +104,7 @@ void slides_query(struct state_store *store, struct store_read *read);
 
 extern const struct store_ops slides_store_ops;
 
-/* Count a point that is written to the changelog at `log_offset` or later. */
+/* Add a point to the count of its slide_part. Its changelog record is at `log_offset` or later. */
 void slides_log_point(struct slides *slides, int64_t time, int64_t log_offset);
 /* Undo slides_log_point. */
 void slides_unlog_point(struct slides *slides, int64_t time);

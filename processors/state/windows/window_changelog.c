@@ -67,7 +67,7 @@ struct row_writer {
     struct out value;
 };
 
-/* Append the value of an entry. `bare`: omit the window number, as for a non-partial count. */
+/* Append the value of an entry. With `bare`, omit the window number, as for a non-partial count. */
 static void put_value(const struct slice *slice, uint32_t slot, bool bare, struct out *to)
 {
     const struct slice_entry *entry = &slice->entries[slot];
@@ -133,8 +133,8 @@ static void undo_rewrite(struct undo_entry *undo)
 
 static const struct undo_kind rewrite_kind = { undo_rewrite, NULL };
 
-/* Write entries of the slice again, the last one first, while there is credit. Entries that are
- * created meanwhile have new records anyway. */
+/* Write entries of the slice to the changelog again, last one first, while rewrite_credit lasts.
+ * Entries created after the rewrite began need no rewriting: their records are new. */
 static void rewrite_slice(struct windows *windows, struct slice *slice, struct row_writer *writer)
 {
     undo_log_add(windows->base.store.undo_log, &rewrite_kind, slice,

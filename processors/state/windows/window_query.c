@@ -1,10 +1,10 @@
 /*
  * window_query.c - reads the rows of open tumbling and hopping windows for a query (store_read.h).
  *
- * The windows come one after the other, ordered by their end. In each window, the slices are walked
- * through. A key is returned at its first entry in the window, with the sum of all its entries.
- * Entries are only added at the end of a slice. So the cursor has the end of the window, the start
- * of the slice, and the index of the next entry.
+ * The query visits the windows in the order of their end, and in each window all slices. A key is
+ * returned at its first entry in the window, with the sum of all its entries. Entries are only
+ * added at the end of a slice. So the cursor has the end of the window, the start of the slice, and
+ * the index of the next entry.
  */
 #include <string.h>
 #include <xxhash.h>

@@ -5,8 +5,8 @@
  * An early read first finds the keys that have changed, and then only the values of these keys.
  *
  * Numbers are combined at once. Accumulators are first collected as a list for each row, and then
- * merged in the order of their slices, in one slice the whole value before the partial ones. So the
- * result does not depend on the order in which the records of different slices came.
+ * merged in the order of their slices. Within a slice, the whole value comes before the partial
+ * ones. So the result does not depend on the order in which the records of different slices came.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -34,7 +34,7 @@ struct reading {
     struct windows *windows;
     struct window_rows *rows;
     int64_t end;
-    size_t slice, slice_end; /* indexes in `live` of the first slice and of the end */
+    size_t slice, slice_end; /* the window's slices are live[slice] to live[slice_end - 1] */
     int64_t no_number;       /* identity element for combining numbers */
     bool unique;             /* each key comes only once */
     bool only_found;         /* skip keys that have no row yet */
@@ -301,8 +301,8 @@ static void remove_zeros(struct window_rows *rows)
     rows->count = kept;
 }
 
-/* Put the rows into order and leave out those that are not reported. Returns whether there are more
- * than `top`. */
+/* Sort the rows, and remove those that are not to be reported. Returns whether there were more than
+ * `top` rows. */
 static bool sort_rows(const struct windows *windows, struct window_rows *rows)
 {
     uint32_t top = windows->base.spec.top;
@@ -366,8 +366,8 @@ static void read_changed_values(struct reading *reading, uint64_t epoch)
     }
 }
 
-/* Read the top keys of a window from the previous list. Returns false if this is not possible: see
- * window_top.c. */
+/* Compute the top keys of a window from its previous top list and the keys changed since. Returns
+ * false if all keys must be read instead: see window_top.c. */
 static bool read_known_top(struct reading *reading, const struct window_top *top, bool *ret_more)
 {
     struct window_rows *rows = reading->rows;

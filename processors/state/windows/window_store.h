@@ -3,10 +3,10 @@
  * windows, and the window for all time), sessions.h and slides.h.
  *
  * Times are in ms and never negative. A window [start, end) closes when the watermark reaches its
- * closing time: end + grace, for a session end + size + grace. Before that, it can already have
- * ended for an input partition: when the partition's own time has reached the closing time, its
- * later records don't count in the window. So the result does not depend on how the records of
- * different partitions were interleaved.
+ * closing time: end + grace, for a session end + size + grace. Before that, the window can "end"
+ * for one input partition. This happens when that partition's time reaches the closing time. The
+ * partition's later records then don't count in the window. So the result does not depend on how
+ * the records of different partitions were interleaved.
  */
 #ifndef PROCESSORS_STATE_WINDOWS_WINDOW_STORE_H
 #define PROCESSORS_STATE_WINDOWS_WINDOW_STORE_H
@@ -36,8 +36,8 @@ struct window_store {
     int64_t closed_end;
 };
 
-/* State of a previous version of the store that `migrate` adds to a store with the same kind of
- * windows: a session, a point of a sliding window, or a value of a slice. */
+/* A piece of state from a previous version of the store: a session, a point of a sliding window, or
+ * a value of a slice. `migrate` adds it to a new store with the same kind of windows. */
 struct window_old {
     /* For a session: see session_list.h. Its start is window_add.time. */
     int64_t last;
@@ -60,8 +60,8 @@ struct window_add {
     const struct window_old *old; /* set by `migrate`, otherwise NULL */
 };
 
-/* A window that is reported. The key is null unless the window belongs to one key. It is valid
- * until the store changes. */
+/* Identifies a window that is reported. `key` is null unless the window belongs to one key, and is
+ * valid until the store changes. */
 struct window_id {
     int64_t start, end;
     int64_t closes; /* its closing time */
@@ -103,13 +103,13 @@ struct window_ops {
     /* Return the watermark at which the next window with content closes or is reported early;
      * INT64_MAX if there is none. */
     int64_t (*next_due)(struct window_store *store);
-    /* Find the open window with content whose closing time is lowest, if the watermark has reached
-     * this time; among equal ones the first by start and key. */
+    /* Find the non-empty open window with the lowest closing time. Ties are broken by start, then
+     * by key. Returns false if there is none, or if the watermark has not reached that time. */
     bool (*due)(struct window_store *store, int64_t watermark, struct window_id *ret);
-    /* Read the rows of a window that `due` or `changed` has returned. For `changed`, these are the
-     * keys with unreported changes; if spec.top is set, the whole list. Rows are ordered by key;
-     * with spec.top, only those with the greatest numbers are read, in descending order, ties by
-     * key. */
+    /* Read the rows of a window that `due` or `changed` has returned. After `changed` (`early`),
+     * read only the keys with unreported changes, unless spec.top is set. Rows are ordered by key.
+     * With spec.top, read the rows with the greatest numbers, in descending order, with ties
+     * ordered by key. */
     void (*read)(struct window_store *store, const struct window_id *id, bool early,
         struct window_rows *ret);
     /* Close the window that `due` has returned. */
@@ -118,10 +118,10 @@ struct window_ops {
      * `due` returns false. */
     void (*advance)(struct window_store *store, int64_t watermark);
 
-    /* Early results. `changed` finds the first window with unreported changes that must be reported
-     * at this watermark: with MR_EMIT_CHANGES always, with MR_EMIT_EVERY if the watermark has
-     * passed a multiple of every_ms since the last report. `reported` marks its changes as
-     * reported. */
+    /* Early results. `changed` finds the first window whose unreported changes are due at this
+     * watermark. With MR_EMIT_CHANGES they are always due. With MR_EMIT_EVERY they are due if the
+     * watermark has passed a multiple of every_ms since the last report. `reported` marks the
+     * window's changes as reported. */
     bool (*changed)(struct window_store *store, int64_t watermark, struct window_id *ret);
     void (*reported)(struct window_store *store, const struct window_id *id);
     /* Return whether there are unreported changes. The checkpoint stores the result: if it is true,

@@ -3,8 +3,8 @@
  *
  * A window with millions of keys may report its top ten after each write batch. All other keys come
  * after the last row of the previous list, as long as they don't change. So the next list can be
- * made from the previous one and the keys that have changed since. Only if its last row comes after
- * the last one of the previous list, because numbers have become lower, all keys must be read.
+ * made from the previous one and the keys that have changed since. All keys must be read only if
+ * numbers have decreased so that the new list's last row sorts after the previous list's last row.
  */
 #include "processors/state/windows/windows.h"
 #include "protocol/base/mem.h"

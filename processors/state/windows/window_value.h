@@ -33,9 +33,9 @@ MUST_CHECK static inline int window_number_add(
         return 0;
     }
 }
-/* Merge an accumulator into the one in `to`, with the function `merge` of the store. With `first`,
- * copy it. `other` is aligned to 8 bytes and is not in `to`. Returns 0, or -ECANCELED if `merge`
- * has failed. */
+/* Merge the accumulator `other` into `to`, with the store's `merge` function. With `first`, copy it
+ * instead. `other` must be aligned to 8 bytes and must not point into `to`. Returns 0, or
+ * -ECANCELED if `merge` has failed. */
 int window_acc_merge(
     const mr_store_decl *decl, struct out *to, bool first, struct bytes other) MUST_CHECK;
 

@@ -99,7 +99,8 @@ struct slice *windows_get_slice(struct windows *windows, int64_t time_ms, int64_
 
 /* ---- adding ---------------------------------------------------------------------------------- */
 
-/* The effects of a change. In the undo log these bits follow the index of the entry. */
+/* Flags for what a change did. The undo log stores them in the low bits, below the entry's
+ * index. */
 enum { CHANGE_FIRST = 1, CHANGE_CREATED = 2, CHANGE_BITS = 2 };
 
 /* 1/16 of the bytes kept for undo count towards the size of the write batch, so that the write
@@ -238,15 +239,16 @@ static int32_t first_counting_window(const struct windows *windows, const struct
         return -1;
     if (add->old)
         return windows_last_end(windows, add->time) > closed_end ? add->old->first_window : -1;
-    /* All windows that contain the time end after it. Most additions return here. */
+    /* Fast path: every window that contains the time ends after it, so none has ended or closed. */
     if (add->time >= ended && add->time >= closed_end)
         return 0;
     int64_t last = windows_last_end(windows, add->time);
     int64_t first = windows_first_end(windows, add->time);
     if (last <= ended || last <= closed_end)
         return -1;
-    /* Closed windows are never read again, so a number may be added to them. Accumulators must be
-     * merged in an order that does not depend on when windows have closed. */
+    /* A number can go into the slice's whole value if only closed windows must exclude it, because
+     * these are never read again. An accumulator can't: the order of merging must not depend on
+     * when windows have closed. */
     if (ended < first || (ended <= closed_end && !windows->accs))
         return 0;
     return (int32_t)((ended - first) / spec->step_ms) + 1;

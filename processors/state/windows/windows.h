@@ -92,7 +92,7 @@ static inline struct windows *windows_of(const struct window_store *store)
 }
 /* Return the greatest multiple of `step` that is not greater than `time`. */
 int64_t windows_round_down(int64_t time, int64_t step);
-/* Return the end of the first and of the last window that contain `time`. */
+/* Return the end of the first window, or of the last window, that contains `time`. */
 int64_t windows_first_end(const struct windows *windows, int64_t time);
 int64_t windows_last_end(const struct windows *windows, int64_t time);
 /* Return the index of the first slice in `live` that starts at `start` or later. */
@@ -116,8 +116,8 @@ void windows_note_change(struct windows *windows, struct slice *slice, uint32_t 
 /* Forget the reports of closed windows. Called after closed_end has changed, and before slices are
  * dropped. `before` is the previous closed_end. */
 void windows_close_reports(struct windows *windows, int64_t before);
-/* Return the report state of an open window. If there is none, `find` returns NULL and `get`
- * creates it. The result is valid until the next one is created. */
+/* Return the report state of an open window. If there is none, windows_find_report returns NULL and
+ * windows_get_report creates it. The pointer is valid until another report state is created. */
 struct window_report *windows_find_report(const struct windows *windows, int64_t end);
 struct window_report *windows_get_report(struct windows *windows, int64_t end);
 /* Return the watermark at which early results are due (MR_EMIT_EVERY); INT64_MAX: never. */
