@@ -1,4 +1,4 @@
-/* batch.c - passes records to the callback `batch`, and handles its return values. */
+/* batch.c - passes records to the callback `batch`, and acts on its return value (the verdict). */
 #include "processors/task/step.h"
 
 #include <errno.h>
@@ -117,8 +117,9 @@ static void note_failed_record(struct task *task, uint32_t index)
 
 /* ---- the batch callback ---------------------------------------------------------------------- */
 
-/* Handle a failed effect of the current record: process the record again in the next write batch,
- * skip it, or fail, as described at enum task_fault. */
+/* Decide what follows a failed effect (a host call that changes something) of the current record.
+ * The record is processed again in the next write batch, or is skipped, or the task fails: see enum
+ * task_fault. */
 static enum step_result handle_failed_effect(struct task *task, int verdict, uint32_t next)
 {
     if (task->fault == FAULT_PROGRAM || next != task->current)
@@ -135,8 +136,8 @@ static enum step_result handle_failed_effect(struct task *task, int verdict, uin
         task, task->settings->on_error == ON_ERROR_DEAD, task->callback_reason);
 }
 
-/* Check and handle the return value of the callback `batch`. mr_next has returned the records
- * before index `next` to the plugin. */
+/* Act on the return value of the callback `batch`: continue, skip the current record, or fail.
+ * `next` is the number of records that the plugin has taken with mr_next. */
 static enum step_result handle_verdict(struct task *task, int verdict, uint32_t next)
 {
     if (task->sticky)
@@ -206,7 +207,8 @@ static enum step_result obey_skip(struct task *task, const struct task_skip *ski
     return result == STEP_OK ? STEP_FULL : result;
 }
 
-/* Handle the next record of the array, whose headers exceed TASK_EXTRAS_MAX. */
+/* Skip the next record of the array, or fail, as `on.error` says. Its headers exceed
+ * TASK_EXTRAS_MAX. */
 static enum step_result refuse_headers(struct task *task)
 {
     char reason[100];

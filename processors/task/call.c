@@ -62,7 +62,9 @@ enum step_result task_callback_failed(struct task *task, int verdict)
     return task_fail(task, "`%s` returned %d, which it must not return here", callback, verdict);
 }
 
-/* Return whether the verdict, or a failed effect with the setting `on.error`, skips the item. */
+/* Return whether the current row or timer is to be skipped, either because of the verdict or
+ * because an effect failed and `on.error` allows it. *ret_dead says whether to write a dead
+ * letter. */
 static bool skips_item(const struct task *task, int verdict, bool *ret_dead)
 {
     *ret_dead = verdict == MR_DEAD;

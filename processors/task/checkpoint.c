@@ -1,6 +1,6 @@
 /*
- * Encodes and decodes checkpoints. See task_checkpoint.h. Integers are little-endian. A list is
- * encoded as its length (u32) and its elements. The layout of a checkpoint is
+ * Encodes and decodes checkpoints. See checkpoint.h. Integers are little-endian. A list is encoded
+ * as its length (u32) and its elements. The layout of a checkpoint is
  *
  *     u8 version | u64 seq | i64 watermark | 6 × u64 counters
  *   | u8 emitting | u16 store | i64 end | u64 rows done

@@ -32,7 +32,7 @@ struct task_order {
 /* The time of an input partition after one of its records. */
 struct task_input_time {
     struct partition_clock clock;     /* see TIME in task.h */
-    struct partition_clock log_clock; /* made of the timestamps in the log; defines the order */
+    struct partition_clock log_clock; /* uses the timestamps in the log; defines the order */
     struct task_order order;          /* sort key of the record */
     int64_t unconfirmed_at;           /* offset of the record with the time clock.unconfirmed */
 };
@@ -42,7 +42,8 @@ struct task_checkpoint_input {
     int32_t partition;
     int64_t position;            /* the next offset to be processed */
     struct task_input_time time; /* after the last processed record */
-    /* of a table with MR_IN_FIRST: the records before this offset come before all others */
+    /* For a table with MR_IN_FIRST: its records before this offset are processed before all
+     * others. */
     int64_t first_end;
     int64_t stop_at; /* the input of a bounded run ends at this offset; INT64_MAX: it never ends */
 };
@@ -63,8 +64,8 @@ struct task_checkpoint_store {
     int64_t closed_end;       /* windows that end here or earlier are closed; INT64_MIN: none */
     uint16_t window_kind;     /* MR_WIN_*; 0: no windows, or unknown (before version 3) */
     bool unreported;          /* it has changes that were not reported as early results */
-    /* While its rows are converted to a newer version, the old rows end at this offset of the
-     * changelog. Otherwise -1. */
+    /* While the store's rows are converted to a newer version: the changelog offset at which the
+     * old rows end. Otherwise -1. */
     int64_t old_end;
 };
 

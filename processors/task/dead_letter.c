@@ -4,8 +4,8 @@
 
 #include "processors/task/step.h"
 
-/* What a dead letter contains. The first form that the topic accepts is written. The header
- * millrace.omitted names what is missing. */
+/* The forms of a dead letter, from complete to minimal. The first form that the topic accepts is
+ * written. The header millrace.omitted names what is missing. */
 static const struct letter_form {
     const char *omitted;
     bool value, key_and_headers;

@@ -51,7 +51,7 @@ static bool choose_window(struct task *task, int64_t watermark)
     return task->emission.active;
 }
 
-/* Report the changes of windows with the given way to emit. */
+/* Report the changes of all window stores with this emit mode (MR_EMIT_*). */
 static enum step_result report(struct task *task, uint16_t emit)
 {
     for (size_t i = 0; i < task->settings->store_count; i++) {
@@ -82,7 +82,7 @@ enum step_result task_report_changes(struct task *task)
 
 /* ---- in the order of time -------------------------------------------------------------------- */
 
-/* Handle the first window, timer or report that is due. *ret_found is false if there is none. */
+/* Close the first due window, or call the first due timer. *ret_found is false if none is due. */
 static enum step_result handle_first(struct task *task, bool *ret_found)
 {
     int64_t timer = task->timers ? task_timers_next(task->timers, MR_CLOCK_EVENT) : INT64_MAX;

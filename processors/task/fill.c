@@ -36,7 +36,7 @@ static const mr_extra *decode_headers(struct task *task, const struct record_vie
     return extra;
 }
 
-/* Keep the next record of a table, which the plugin does not get. */
+/* Move the next record of a table into task->changes. The plugin does not get this record. */
 static void add_change(struct task *task, struct task_input *input, struct task_order order)
 {
     const struct record_view *head = &input->reader.head;
@@ -86,11 +86,12 @@ static void add_record(struct task *task, struct task_input *input, struct task_
     task_note_array(task, i);
 }
 
-/* Return whether the array must end before the next record of the input `next`. The reasons are:
- * the array or the memory for its headers is full. With a module that does not need version 0.2
- * (see TIME in task.h) also: a window may close after the last record of the array; or only one of
- * `next` and the input of the last record has MR_IN_EVENT_TIME. (array_behind is correct only if
- * the plugin sets the times of all records in the array, or of none.) */
+/* Return whether the array must end before the next record of the input `next`. It must if the
+ * array, task->changes or the memory for headers is full. A module that does not need version 0.2
+ * (see TIME in task.h) has two more reasons. One is that a window may close after the array's last
+ * record. The other is that `next` and the input of that record differ in MR_IN_EVENT_TIME:
+ * array_behind is correct only if the plugin sets the times of all records in the array, or of
+ * none. */
 static bool array_is_complete(const struct task *task, const struct task_input *next)
 {
     if (task->change_count >= TASK_CHANGES_MAX)
@@ -109,8 +110,8 @@ static bool array_is_complete(const struct task *task, const struct task_input *
            ((last ^ inputs[next->input]->flags) & MR_IN_EVENT_TIME) != 0;
 }
 
-/* Handle a damaged input. First the records before the damage are processed and committed; then
- * the task fails. */
+/* Stop at a damaged record batch. The records before it are processed and committed first. Only
+ * then does the task fail. */
 static enum step_result stop_at_damage(struct task *task, const struct task_input *input)
 {
     if (task->rec_count || task->change_count)
@@ -123,10 +124,10 @@ static enum step_result stop_at_damage(struct task *task, const struct task_inpu
 
 /* ---- the order of the inputs ----------------------------------------------------------------- */
 
-/* Find the place of a record whose timestamp is unconfirmed: it comes at the time that the next
- * record of the input confirms. If there is no next record, it comes at its own time, unless this
- * is too far in the future. `clock` includes the record. Returns INPUT_READER_EMPTY if the next
- * record is stored but not read yet. */
+/* Find the time by which to order a record whose timestamp is unconfirmed. This is the time that
+ * the input's next record confirms. If there is no next record, it is the record's own timestamp,
+ * unless that is too far in the future. `clock` already includes the record. Returns
+ * INPUT_READER_EMPTY if the next record is stored but not read yet. */
 static enum input_reader_outcome place_unconfirmed(const struct task *task,
     const struct task_input *input, struct partition_clock clock, int64_t *ret)
 {
@@ -193,7 +194,8 @@ static void queue_sift(struct task *task, size_t at)
     queue[at] = moved;
 }
 
-/* Return whether an input without a known record can be ignored: it has processed its whole log. */
+/* Return whether an input has no next record, in its chunks or in its log, and so can be
+ * ignored. */
 static bool is_caught_up(const struct task *task, const struct task_next *next)
 {
     return next->outcome == INPUT_READER_EMPTY && !task->request.inputs[next->slot].stored;
@@ -224,7 +226,8 @@ static void queue_advance(struct task *task)
         queue_sift(task, 0);
 }
 
-/* Load the rows of the records in the array into the cache, if the last array used such rows. */
+/* Prefetch the rows for the keys of the array's records, in each store that the plugin accessed by
+ * record key during the previous array. */
 static void prefetch_rows(struct task *task)
 {
     struct bytes keys[TASK_ARRAY_MAX];

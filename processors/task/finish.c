@@ -2,8 +2,8 @@
  * finish.c - ends a bounded run: closes all windows, calls the event timers, and calls `end`.
  *
  * The watermark advances from one due time to the next. A timer can set further timers, possibly
- * for ever. So only timers up to finish_at are called: the time of the last timer that was set when
- * the input ended, or that of the last window.
+ * for ever. So only timers up to finish_at are called. This is the time of the latest timer that
+ * existed when the input ended, or the closing time of the last window if that is later.
  */
 #include "processors/task/step.h"
 

@@ -243,9 +243,9 @@ static void host_count(mr_task *handle, const char *metric, int64_t n)
 /* ---- the table ------------------------------------------------------------------------------- */
 
 /*
- * Define guarded_NAME, which calls NAME. If a broker inside a program fails in it (scope.h), it
- * returns `failure`, because a jump over the frames of a callback would leave locks and C++ objects
- * behind. After the callback, task_leave ends the step.
+ * Define guarded_NAME, which calls NAME. If an embedded broker has a fatal error during the call
+ * (scope.h), guarded_NAME returns `failure`. It does not longjmp over the plugin's frames, which
+ * would leak locks and C++ objects. After the callback, task_leave ends the step.
  */
 #define GUARD(type, failure, name, parameters, ...)                                                \
     static type guarded_##name parameters                                                          \

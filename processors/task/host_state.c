@@ -35,8 +35,8 @@ static struct task_store *find_store(
     return global ? &task->global->stores[index] : &task->stores[index];
 }
 
-/* Return the store for an effect. Returns NULL, with a sticky error, also if the callback or the
- * store does not allow effects. */
+/* Like find_store, for a host call that changes the store. Also returns NULL, with a sticky error,
+ * if the running callback or the store does not allow changes. */
 static struct task_store *store_for_effect(
     struct task *task, uint16_t index, unsigned kinds, const char *call)
 {
@@ -73,7 +73,7 @@ static struct timed_table *timed_of(const struct task_store *store)
     return (struct timed_table *)store->rows;
 }
 
-/* Return the home of a row that the current record, row or timer changes: see store.h. */
+/* Return the record key hashes (`home` in store.h) for a row that the plugin changes now. */
 static uint64_t home_of(struct task *task, struct bytes row_key)
 {
     struct bytes key = task->call_key;
@@ -107,7 +107,7 @@ static void note_current(struct task *task)
         (void)task_update_current(task);
 }
 
-/* Note whether the key is that of the current record: see call_with_records. */
+/* Enable prefetching for the store if `key` is the current record's key: see prefetch_rows. */
 static void note_key(const struct task *task, struct task_store *store, mr_buf key)
 {
     if (task->callback == CALL_BATCH && task->current && key.p &&
@@ -185,7 +185,7 @@ static mr_iter *find_iter(struct task *task)
     return found;
 }
 
-/* Check a range, whose struct can be that of version 0.1, without `from` and `to`. */
+/* Check a range. It may be the shorter struct of version 0.1, which lacks `from` and `to`. */
 static bool range_is_valid(const mr_range *range)
 {
     bool timed = range->flags & MR_RANGE_TIME;
@@ -264,7 +264,7 @@ static int add_to_windows(
     add->old = record ? NULL : task_old_window(task, store);
     int r = store->windows->ops->add(store->windows, add);
     if (r == WINDOWS_LATE) {
-        task->counters.late += record; /* old rows can be those of closed windows */
+        task->counters.late += record; /* don't count old rows, whose windows may be closed */
         return MR_ELATE;
     }
     if (r == -ERANGE)
@@ -315,7 +315,7 @@ int task_host_win_merge(mr_task *handle, uint16_t index, mr_buf key, mr_buf acc)
     if ((uintptr_t)acc.p % 8 == 0)
         return add_to_windows(task, store, &add, "win_merge");
     task->scratch.len = 0;
-    out_bytes(&task->scratch, acc.p, acc.n); /* memory of `out` is aligned */
+    out_bytes(&task->scratch, acc.p, acc.n); /* the copy is aligned */
     add.acc = bytes_of(task->scratch.data, acc.n);
     return add_to_windows(task, store, &add, "win_merge");
 }

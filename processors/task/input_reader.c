@@ -153,8 +153,8 @@ static enum input_reader_outcome input_reader_next_batch(
     }
 }
 
-/* Load bytes that the reader will soon need into the cache, as many as the last record has. The
- * broker has written them, often on another core. `last` is where the record begins. */
+/* Prefetch bytes that the reader will soon need, as many as the last record had. The broker often
+ * wrote them on another core. `last` is the start of the last record. */
 static void prefetch_ahead(const struct record_reader *records, const uint8_t *last)
 {
     size_t size = (size_t)(records->at - last), left = (size_t)(records->end - records->at);
@@ -195,7 +195,7 @@ enum input_reader_outcome input_reader_peek(
 /* Return the timestamp of the batch's first record. */
 static int64_t batch_first_time(const struct batch_view *batch)
 {
-    /* With a delete horizon, the field of the base timestamp has the horizon. */
+    /* In a batch with a delete horizon, the base timestamp field holds the horizon instead. */
     bool horizon = batch->attributes & BATCH_ATTRIBUTE_DELETE_HORIZON;
     return horizon || batch_is_log_append_time(batch) ? batch->max_timestamp
                                                       : batch->base_timestamp;

@@ -19,11 +19,10 @@
 #include "protocol/kafka/record.h"
 
 struct input_reader {
-    struct list chunks;   /* struct chunk, oldest first */
-    struct list finished; /* chunks that input_reader_release frees */
-    struct chunk
-        *current;     /* the chunk being read, or sent last; NULL: next is the first of `chunks` */
-    struct bytes run; /* the rest of the current chunk: the batches after `batch` */
+    struct list chunks;    /* struct chunk, oldest first */
+    struct list finished;  /* chunks that input_reader_release frees */
+    struct chunk *current; /* the chunk being read or last sent; NULL: before the first chunk */
+    struct bytes run;      /* the rest of the current chunk: the batches after `batch` */
     struct batch_view batch;
     struct record_reader records;
     bool in_batch;
@@ -57,11 +56,11 @@ struct aborted_batches {
     int64_t *offsets;
     size_t count;
 };
-/* On the loop's thread: add the chunk that follows the earlier ones. end_offset is the offset after
- * its last record. Takes ownership of the buffer's reference and of aborted.offsets. */
+/* Add the next chunk. Call it on the loop's thread. end_offset is the offset after the chunk's last
+ * record. Takes ownership of the buffer's reference and of aborted.offsets. */
 void input_reader_add_chunk(struct input_reader *reader, struct buffer *buffer, int64_t end_offset,
     struct aborted_batches aborted);
-/* On the loop's thread: release the finished chunks or, with `all`, every chunk. */
+/* Release the finished chunks or, with `all`, every chunk. Call it on the loop's thread. */
 void input_reader_release(struct input_reader *reader, bool all);
 
 /* ---- for a task that runs in a worker process: called instead of the functions below --------- */
@@ -89,13 +88,13 @@ static inline void input_reader_take(struct input_reader *reader)
 {
     reader->peeked = false;
 }
-/* Find the timestamp of the record after `head`, which must be peeked. Only the chunks that the
- * reader has are searched. */
+/* Find the timestamp of the record after `head`. input_reader_peek must have found `head` first.
+ * Only the chunks that the reader already has are searched. */
 enum input_reader_outcome input_reader_peek_time(
     const struct input_reader *reader, int64_t *ret) MUST_CHECK;
-/* Move `position` past offsets without a record (because of compaction or a control batch): to
- * `head` if it is peeked, otherwise to the end of the current batch if it has no more records. Call
- * it when all taken records have been processed. */
+/* Move `position` past offsets that have no record because of compaction or a control batch. If
+ * `head` is peeked, move to its offset. Otherwise move to the end of the current batch, if that has
+ * no more records. Call it only when all taken records have been processed. */
 void input_reader_skip_gap(struct input_reader *reader);
 /* Go back to `position`: the next peek finds the record at this offset, even if it was taken
  * before. */

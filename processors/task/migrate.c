@@ -100,7 +100,8 @@ static enum step_result call_migrate(struct task *task)
             &task->handle, (uint16_t)task->migrating, &migration->old, &task->call_rows);
         result = task_judge_rows(task, verdict, (uint16_t)task->migrating);
     }
-    /* The call can end early because the write batch is full. Then the other rows come again. */
+    /* If the call ended early because the write batch is full, the untaken rows are passed
+     * again. */
     if (result == STEP_OK || result == STEP_FULL) {
         mr_row skipped;
         migration->cursor = before;

@@ -40,11 +40,11 @@ struct migration {
         size_t place; /* in `slides`: the key, an index in slide_keys.places */
         bool begun, done;
     } cursor, rollback_cursor;
-    /* of the rows in the current call */
+    /* Data about each row in the current call of `migrate`. */
     uint64_t homes[MIGRATION_ROWS];
     int64_t times[MIGRATION_ROWS];
     struct window_old windows[MIGRATION_ROWS];
-    struct arena accs; /* aligned copies of the accumulators of other windows */
+    struct arena accs; /* aligned copies of the accumulators of slices */
 };
 
 /* Return whether the rows of a saved store can be converted. */
@@ -63,10 +63,10 @@ const struct window_old *task_old_window(const struct task *task, const struct t
 
 /* ---- migrate_rows.c -------------------------------------------------------------------------- */
 
-/* Create the stores for the old rows, and free them. */
+/* Create, or free, the store that holds the old rows. */
 void migration_create_rows(struct migration *migration, int64_t closed_end);
 void migration_free_rows(struct migration *migration);
-/* Keep a record of the changelog. Returns -EBADMSG if it is damaged. */
+/* Restore one old row from a changelog record. Returns -EBADMSG if the record is damaged. */
 int migration_restore(
     struct migration *migration, const struct store_row *row, int64_t offset) MUST_CHECK;
 /* Read the next old row as row `index` of the current call. Returns false at the end. */

@@ -1,9 +1,9 @@
 /*
  * Reads the old rows of a store that is converted. See migrate.h.
  *
- * A key-value table has the records of the changelog. In most stores, the value of a record has one
- * or more rows for the plugin. Those of sliding windows are read from an old store instead, because
- * only the store knows which of the records still count.
+ * For most stores, the changelog records are loaded into a key-value table, and each value yields
+ * one or more rows for the plugin. Sliding windows are restored into a store of their own kind
+ * instead, because only that store knows which records still count.
  */
 #include <errno.h>
 
@@ -48,7 +48,7 @@ void migration_free_rows(struct migration *migration)
 int migration_restore(struct migration *migration, const struct store_row *row, int64_t offset)
 {
     if (migration->old_end >= 0 && offset >= migration->old_end)
-        return 0; /* a new row of an attempt that did not end */
+        return 0; /* a new row, left by an interrupted conversion */
     struct state_store *store =
         migration->slides ? &migration->slides->store : &migration->rows->store;
     int r = store->ops->restore(store, row, offset);
@@ -138,7 +138,7 @@ static bool read_value(struct migration *migration, size_t index, mr_row *ret)
     }
     ret->value = (mr_buf){ NULL, 0 };
     size_t taken = read_slice_value(migration, index, ret);
-    /* A count of 0 before other values does not say that there is one: see window_changelog.c. */
+    /* A leading count of 0 before other values is a placeholder: see windows.h. */
     if (kind == MR_STORE_WINDOW_COUNT && !cursor->at && !ret->num && taken < value.len) {
         cursor->at = taken;
         taken = read_slice_value(migration, index, ret);
@@ -149,7 +149,7 @@ static bool read_value(struct migration *migration, size_t index, mr_row *ret)
 
 /* ---- all rows -------------------------------------------------------------------------------- */
 
-/* Read the next records of one key and time of a store for sliding windows. */
+/* Read the next point (all records of one key and time) of a store for sliding windows. */
 static bool next_point(struct migration *migration, size_t index, mr_row *ret)
 {
     struct migration_cursor *cursor = &migration->cursor;

@@ -53,8 +53,8 @@ int outputs_append(struct outputs *outputs, uint32_t target, int32_t partition,
  * -ENOTSUP, like batch_builder_finish. */
 int outputs_seal(struct outputs *outputs, struct compressor *compressor, struct out *bytes,
     struct sealed_batch **ret, size_t *count, size_t *capacity) MUST_CHECK;
-/* If `undo` is the entry of a record, return true and the index of its batch in the array that
- * outputs_seal has filled. */
+/* Return whether `undo` is the undo entry of an appended record. If so, *ret is the index of the
+ * record's batch in the array that outputs_seal has filled. */
 bool outputs_find_batch(const struct undo_entry *undo, size_t *ret);
 /* Remove all batches. Call it after undo_log_discard or undo_log_rollback(undo_log, 0). */
 void outputs_reset(struct outputs *outputs);

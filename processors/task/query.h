@@ -2,7 +2,7 @@
  * query.h - reads rows of one store of a task, between two steps. See store_read.h.
  *
  * The rows include the changes of the last write batch, which storage has accepted. If the broker
- * crashes before this write batch is durable, the task repeats it, with the same result as a rule.
+ * crashes before this write batch is durable, the task repeats it, usually with the same result.
  */
 #ifndef PROCESSORS_TASK_QUERY_H
 #define PROCESSORS_TASK_QUERY_H
@@ -11,8 +11,8 @@
 
 /* Limits of one call, so that it delays the task by less than a few milliseconds. */
 enum {
-    QUERY_EFFORT = 10000,    /* rows at which it looks */
-    QUERY_ROWS_MAX = 4096,   /* rows that it returns */
+    QUERY_EFFORT = 10000,    /* rows visited */
+    QUERY_ROWS_MAX = 4096,   /* rows returned */
     QUERY_BYTES = 256 << 10, /* no further row is added after this many bytes */
 };
 
@@ -20,7 +20,7 @@ struct task;
 
 struct task_query {
     uint32_t store; /* index in task.stores */
-    /* Return the rows whose key k is from <= k < to, in the order of bytes; data NULL: no bound. */
+    /* Return only rows with from <= key < to, compared bytewise. data NULL: no bound. */
     struct bytes from, to;
     int64_t time; /* see struct store_read */
     struct state_cursor cursor;

@@ -2,8 +2,8 @@
  * record_clock.h - the clock of a record in an internal topic (MR_TOPIC_INTERNAL).
  *
  * Whether a record is late depends on the time that its partition had reached. In an internal
- * topic, the records of several partitions and tasks are mixed. So a record that is not in order
- * takes the time of the partition it came from with it, in its first header. Without headers, the
+ * topic, the records of several partitions and tasks are mixed. So an out-of-order record carries
+ * the time of its source partition, its "clock", in its first header. Without this header, the
  * clock is the record's own timestamp.
  */
 #ifndef PROCESSORS_RECORD_CLOCK_H
@@ -15,7 +15,7 @@
 
 #define RECORD_CLOCK_HEADER "millrace.clock"
 
-/* Append the header to encoded headers, which must be empty. */
+/* Append the clock header to `headers`. It must be the first header. */
 static inline void record_clock_write(struct out *headers, int64_t clock)
 {
     uint8_t value[8];

@@ -19,7 +19,7 @@ static void append_change(void *context, const struct store_row *row)
 {
     struct changelog_writer *writer = context;
     struct task *task = writer->task;
-    /* A row with a time to live is restored with its own time. */
+    /* Rows that can expire, and rows of tables, must be restored with their own time. */
     bool lives = writer->spec->ttl_ms || writer->spec->table;
     struct record_view record = {
         .timestamp = lives ? row->time : task->request.now_ms, .key = row->key, .value = row->value

@@ -62,15 +62,15 @@ enum step_result task_fill_array(struct task *task);
 
 /* Set task->result.reason after a callback has failed, and return the result of the step. */
 enum step_result task_callback_failed(struct task *task, int verdict);
-/* Handle the verdict of `window` or `timer`: if the current row (or the timer) must be skipped,
- * undo its effects, and write a dead letter if this is requested. STEP_FULL: call again with the
- * same row in the next write batch. */
+/* Act on the verdict of `window` or `timer`. If the current row or timer must be skipped, undo its
+ * effects, and write a dead letter if requested. STEP_FULL means that the same row or timer must be
+ * passed again in the next write batch. */
 enum step_result task_judge_item(struct task *task, int verdict, const struct dead_item *item);
-/* Note that a callback of the plugin starts, and that it has ended. */
+/* Call task_enter right before a callback of the plugin, and task_leave after it. */
 void task_enter(struct task *task, enum task_callback callback);
 void task_leave(struct task *task);
-/* Create the instance again if it is outdated. `result` is the result of the call; returns it, or a
- * failure of `create`. */
+/* Destroy and create the plugin's instance again if instance_outdated is set. `result` is the
+ * result of the preceding callback. Returns `result`, or the failure of `create`. */
 enum step_result task_renew_instance(struct task *task, enum step_result result);
 /* Call the plugin's `create`, unless the instance exists. */
 enum step_result task_ensure_instance(struct task *task);
@@ -79,9 +79,9 @@ void task_destroy_instance(struct task *task);
 
 /* ---- batch.c --------------------------------------------------------------------------------- */
 
-/* Call `batch` until the plugin has processed the array up to the next record in task.skips or the
- * next record before which something is due, or until the write batch is full. If the next record
- * is in task.skips, only skip this record. */
+/* Pass the array's next records to `batch`. Stop before a record that is in task.skips, before a
+ * record that makes a window or timer due, or when the write batch is full. If the very next record
+ * is in task.skips, only skip it. */
 enum step_result task_call_batch(struct task *task);
 
 /* ---- dead_letter.c --------------------------------------------------------------------------- */
@@ -105,7 +105,8 @@ void task_note_row(struct task *task);
  * write batch. */
 enum step_result task_emit_rows(struct task *task);
 
-/* Check how many rows the plugin has taken, and handle its verdict. `store` is for dead letters. */
+/* Check how many rows the plugin has taken, and act on its verdict as task_judge_item does. `store`
+ * names the store in dead letters. */
 enum step_result task_judge_rows(struct task *task, int verdict, uint16_t store);
 
 /* ---- migrate.c ------------------------------------------------------------------------------- */
@@ -113,9 +114,9 @@ enum step_result task_judge_rows(struct task *task, int verdict, uint16_t store)
 /* Convert the rows of stores with an older version. Returns STEP_FULL if some remain for the next
  * write batch. */
 enum step_result task_migrate(struct task *task);
-/* At the start of a write batch: free the old rows of conversions that have ended. */
+/* Free the old rows of conversions that have ended. Call it at the start of a write batch. */
 void task_begin_migration(struct task *task);
-/* Go back to the row at the start of the write batch. */
+/* Reset each conversion to the row at which it was when the write batch began. */
 void task_undo_migration(struct task *task);
 /* Set call_key, call_home and call_time for the current row of `migrate`. */
 void task_note_old_row(struct task *task);
@@ -136,7 +137,7 @@ enum step_result task_finish(struct task *task);
 
 /* ---- tables.c -------------------------------------------------------------------------------- */
 
-/* Apply the changes that come before task.recs[index] and not after the time `until`. */
+/* Apply the table changes that precede task.recs[index] and whose time is at most `until`. */
 void task_apply_changes(struct task *task, uint32_t index, int64_t until);
 /* Apply the record task.recs[index] of a table that is passed to the plugin. */
 void task_apply_record(struct task *task, uint32_t index);

@@ -12,7 +12,7 @@ static bool apply(struct task *task, const struct task_input *input, const struc
     return kv_table_put((struct kv_table *)store->rows, row) == 0;
 }
 
-/* Return the time of a change: its timestamp, or the time of its partition if this is not valid. */
+/* Return the time of a change: its timestamp or, if that is invalid, the time of its partition. */
 static int64_t change_time(const struct task_input *input, int64_t ts)
 {
     if (partition_time_valid(ts))

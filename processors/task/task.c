@@ -250,7 +250,7 @@ bool task_state_fits(const struct task *task)
 bool task_is_full(const struct task *task)
 {
     size_t effects_max = TASK_EFFECTS_MAX, bytes_max = task->request.write_batch_bytes;
-    /* Early results are added to a write batch that may be full, but leave room in it. */
+    /* Early results may be added to a full write batch, so higher limits apply while reporting. */
     if (task->reporting)
         effects_max *= 2, bytes_max = (bytes_max + task->request.write_batch_bytes_max) / 2;
     return task_write_batch_bytes(task) >= bytes_max || task->undo_log.count >= effects_max ||
@@ -381,8 +381,8 @@ static bool advance_idle_time(struct task *task)
     return true;
 }
 
-/* Fill the array, after the changes of tables that follow the last record of the previous one were
- * applied. */
+/* Apply the table changes that follow the last record of the previous array, then fill the array
+ * again. */
 static enum step_result next_array(struct task *task)
 {
     task_apply_changes(task, task->rec_count, INT64_MAX);
@@ -391,8 +391,8 @@ static enum step_result next_array(struct task *task)
     return task_is_full(task) ? STEP_FULL : task_fill_array(task);
 }
 
-/* Handle what is due and process records until the write batch is full or there is nothing to
- * do. */
+/* Close windows, call timers and process records, until the write batch is full or no work is
+ * left. */
 static enum step_result fill_write_batch(struct task *task)
 {
     for (;;) {

@@ -34,13 +34,13 @@
  *   record that raises the watermark to its time. (With a module that does not need version 0.2:
  *   right after this record.)
  *   A partition is active unless all its records are processed and the others have waited long
- *   enough: if it holds the watermark back, this ends idle.ms after it began. If no partition has
- *   had a new record for idle.ms, none is active (a silence). The first record after a silence
- *   makes all partitions active again, because the others may have records of the same burst.
- *   If open windows take too much memory (state.bytes.max), only partitions with new records count.
- *   The time of an internal topic does not follow its records, but the times of the tasks that
- *   write it (processors/loop/writers.h). It advances between two steps, so a window or a timer can
- *   come after records with a later time.
+ *   enough: it may hold the watermark back for at most idle.ms. If no partition has had a new
+ *   record for idle.ms, none is active (a silence). The first record after a silence makes all
+ *   partitions active again, because the others may have records of the same burst. If open windows
+ *   take too much memory (state.bytes.max), only partitions with new records count. The time of an
+ *   internal topic does not follow its records, but the times of the tasks that write it
+ *   (processors/loop/writers.h). It advances between two steps, so a window or a timer can come
+ *   after records with a later time.
  * LATE RECORDS
  *   A window has ended for a partition when the partition's own time has reached the window's
  *   end + grace. A record counts in the windows that contain its time and that have not ended for
@@ -161,8 +161,8 @@ struct task_stage {
     mr_rec recs[TASK_ARRAY_MAX];
 };
 
-/* What a job needs from the loop. The values stay from one job to the next. The task owns the
- * arrays. */
+/* The input of a job, filled in by the loop. Values persist from one job to the next. The task owns
+ * the arrays. */
 struct task_request {
     struct task_request_input {
         uint16_t input;  /* index in mr_processor.inputs; constant */
@@ -170,7 +170,7 @@ struct task_request {
         bool active;     /* see TIME; always true while the task has chunks of this input */
         bool stored;     /* the log has records that the task has not received yet */
         int64_t skip_to; /* skip the records before this offset, because they were deleted */
-        int64_t time;    /* of an internal topic: the lowest time of the tasks that write it */
+        int64_t time;    /* for an internal topic: the lowest time of the tasks that write it */
     } * inputs;          /* in the order of task_add_input */
     size_t input_count;
     struct task_target *targets; /* the outputs, then the changelogs, then the dead-letter topic */
@@ -247,7 +247,7 @@ void task_use_global(struct task *task, const struct task *global);
 
 /* ---- jobs ------------------------------------------------------------------------------------ */
 
-/* Return the request and the result. Both pointers are valid as long as the task. */
+/* Return the task's request, or its result. Both pointers are valid as long as the task. */
 struct task_request *task_request(struct task *task);
 const struct task_result *task_result(const struct task *task);
 
@@ -261,9 +261,9 @@ struct task_chunk {
  * buffer's reference and of aborted.offsets. */
 void task_add_chunk(struct task *task, size_t input, struct task_chunk chunk);
 void task_add_changelog_chunk(struct task *task, size_t store, struct task_chunk chunk);
-/* On the worker thread: run one job, and fill in the result. */
+/* Run one job, and fill in the result. Call it on the worker thread. */
 void task_run(struct task *task, enum task_job job);
-/* After a job: release the chunks that the task has finished reading. */
+/* Release the chunks that the task has finished reading. Call it after each job. */
 void task_release_chunks(struct task *task);
 /* Free everything. Run TASK_END first. Accepts NULL. */
 void task_destroy(struct task *task);
@@ -272,9 +272,9 @@ void task_destroy(struct task *task);
 
 /* Return the time of an input as the next step will see it. */
 struct partition_clock task_input_clock(const struct task *task, size_t input);
-/* After TASK_SEALED from task_run: find the next record in the order in which the plugin wrote
- * them, as the index of its batch in the result. *cursor is 0 at first. Returns false at the
- * end. */
+/* Iterate over the records of a sealed write batch, in the order in which they were written. Set
+ * *cursor to 0 first. *ret_batch is the index in the result of the batch that has the next record.
+ * Returns false at the end. Valid only after task_run has ended with TASK_SEALED. */
 bool task_next_written(const struct task *task, size_t *cursor, size_t *ret_batch);
 /* Return whether rows of a store remain to be converted to a newer version. */
 bool task_is_converting(const struct task *task);
@@ -287,10 +287,9 @@ const struct task_stage *task_stage(const struct task *task);
 /* Return the number and the size of the chunks that an input holds. */
 size_t task_chunks_held(const struct task *task, size_t input);
 uint64_t task_bytes_held(const struct task *task, size_t input);
-/* Return the index of the input that has a record, or SIZE_MAX. */
+/* Return the index of the input partition that `place` belongs to, or SIZE_MAX. */
 size_t task_find_input(const struct task *task, const struct task_place *place);
-/* Return the index of a store's changelog, and of the dead-letter topic, in
- * task_request.targets. */
+/* Return the index in task_request.targets of a store's changelog, or of the dead-letter topic. */
 uint32_t task_target_changelog(const struct task *task, size_t store);
 uint32_t task_target_dead_letters(const struct task *task);
 /* Return the plugin's key of a row, given the key of its changelog record. */

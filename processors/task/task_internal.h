@@ -38,7 +38,7 @@ struct task_input {
 
 /* The next record of an input, in task.queue. */
 struct task_next {
-    struct task_order order; /* its sort key, or the lowest that it can have if it is not known */
+    struct task_order order; /* its sort key; a lower bound if the record is not read yet */
     uint32_t slot;           /* index in task.inputs */
     bool table;
     /* INPUT_READER_RECORD, or the reason why the record is not known yet */
@@ -60,35 +60,36 @@ struct task_store {
     struct window_store *windows; /* the same as `rows`, if the store has windows; otherwise NULL */
     int64_t log_begin; /* the changelog has no records of this store before this offset */
     int64_t log_start; /* the changelog offset from which the last checkpoint restores the store */
-    struct migration *migration; /* its rows are of an older version; NULL: they are not */
+    struct migration *migration; /* set while old rows are converted; otherwise NULL */
     /* early results were pending at the last checkpoint: report all keys after the restore */
     bool unreported;
     int64_t rollback_closed_end; /* windows->closed_end at the start of the write batch */
-    /* the last array used rows of this store that have the keys of its records */
+    /* During the last array, the plugin accessed this store by record key: see prefetch_rows. */
     bool uses_record_keys;
     /* reads the records to restore; the loop adds the chunks */
     struct input_reader changelog_reader;
 };
 
-/* Data about the record task.recs[i] that the plugin does not get. It is in task.metas[i]. */
+/* Internal data about the record task.recs[i], hidden from the plugin. It is in task.metas[i]. */
 struct task_meta {
     struct bytes headers; /* encoded headers of the record */
     struct task_order order;
     int32_t header_count;
     uint32_t slot;    /* index in task.inputs */
     int64_t event_ts; /* timestamp, or the time set by event_time, or TASK_NO_TIME */
-    int64_t clock;    /* of a record from an internal topic: see record_clock.h */
+    int64_t clock;    /* for a record from an internal topic: see record_clock.h */
 };
 
 struct mr_iter {
-    uint16_t kind;   /* of the store; 0: the scan is closed */
+    uint16_t kind;   /* kind of the store; 0: the scan is closed */
     uint32_t record; /* task.current when the scan began */
     struct kv_scan keys;
     struct timed_scan values; /* if the kind is MR_STORE_TIMED */
     struct out high;          /* a copy of the upper bound */
 };
 
-/* The causes of a failed effect. The setting `on.error` applies to the first two. */
+/* The causes of a failed effect (a host call that changes something). The setting `on.error`
+ * applies to the first two. */
 enum task_fault {
     /* the data of the current record: a null or too long key, an invalid time or partition, a
      * counter that would overflow, or an output record that its topic does not accept */
@@ -124,9 +125,10 @@ struct task {
     /* the watermark at which a window or a timer may be due next; INT64_MAX: none */
     int64_t boundary;
     int64_t array_high; /* the greatest time that an input reaches within the array */
-    /* The open windows take much memory, so they don't stay open for inputs without new records. */
+    /* The open windows take much memory, so inputs without new records don't hold them open. */
     bool crowded;
-    /* How many inputs that count have a time below `boundary`: now, and after the whole array. */
+    /* The number of inputs that count for the watermark and have a time below `boundary`. `behind`
+     * is the number now, and `array_behind` the number after the whole array is processed. */
     size_t behind, array_behind;
     struct task_next *queue; /* a heap: the next record of each input, the first one at index 0 */
     size_t queue_count, queue_capacity;
@@ -190,8 +192,8 @@ extern const mr_host task_host;
  * before it as processed. Every host call that belongs to a record calls this. Returns false, with
  * a sticky MR_EINVAL, if there is no current record. */
 bool task_update_current(struct task *task);
-/* Begin an effect of the current record, row or timer. Returns false if the callback must not cause
- * effects. In `batch`, the error is then already stored. */
+/* Prepare for an effect of the current record, row or timer. Returns false if the running callback
+ * may not cause effects. In `batch`, the error is then already stored. */
 bool task_begin_effect(struct task *task);
 /* Show the watchdog that the plugin makes progress. Only one thread writes the number. */
 static inline void task_progress(struct task *task)
@@ -224,11 +226,11 @@ int64_t task_current_time(const struct task *task);
 int64_t task_partition_time(const struct task *task);
 /* Return the clock of a record that the plugin writes to an internal topic (record_clock.h). */
 int64_t task_output_clock(const struct task *task);
-/* Return the time at which the time to live of rows is judged: the current time, for a late record
- * the watermark. */
+/* Return the time at which expiry of rows is checked. This is the current time, or the watermark if
+ * the current record is older than that. */
 int64_t task_lookup_time(struct task *task);
-/* End the call after the current record if a window or timer of this time is due before the next
- * one. Call it after a host call has created a window or a timer. */
+/* Note that a host call has created a window or a timer that is due at `at`. If it may be due
+ * before the next record, the call of the plugin ends after the current record. */
 void task_note_due(struct task *task, int64_t at);
 /* Append a record to an output. Returns 0 or a sticky MR_ELIMIT. */
 int task_emit(struct task *task, uint16_t output, int32_t partition, const struct record_view *);

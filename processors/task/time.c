@@ -111,7 +111,7 @@ static int64_t next_boundary(const struct task *task)
     }
     if (task->timers && task_timers_next(task->timers, MR_CLOCK_EVENT) < boundary)
         boundary = task_timers_next(task->timers, MR_CLOCK_EVENT);
-    /* Before the first window has closed, any watermark closes windows. TASK_NO_TIME is none. */
+    /* Before the first window has closed, any watermark is a boundary, except for TASK_NO_TIME. */
     return boundary == TASK_NO_TIME ? TASK_NO_TIME + 1 : boundary;
 }
 
@@ -145,7 +145,8 @@ bool task_crosses_boundary(const struct task *task, const struct task_input *inp
 
 void task_note_due(struct task *task, int64_t at)
 {
-    /* The array ends before the records that reach the boundary, if some input is still below. */
+    /* While some input is below the boundary, the call already ends before any record reaches
+     * it. */
     bool array_ends_before = at >= task->boundary && task->behind > 0;
     if (at <= task->array_high && !array_ends_before)
         task_end_call_early(task); /* the next call computes the boundary again */
@@ -160,8 +161,9 @@ void task_note_due(struct task *task, int64_t at)
 
 /* ---- the times of an input ------------------------------------------------------------------- */
 
-/* Add a record to a time of its input. `behind` is the number of inputs below the boundary.
- * Returns true if an earlier record turns out to be too far ahead (see partition_clock.h). */
+/* Advance an input's `time` by one record. *behind counts the inputs below the boundary, and is
+ * decremented if this input reaches it. Returns true if an earlier record turns out to be too far
+ * ahead (see partition_clock.h). */
 static bool advance_time(const struct task *task, struct task_input_time *time, int64_t event_ts,
     int64_t log_ts, struct task_order order, size_t *behind)
 {
@@ -174,7 +176,7 @@ static bool advance_time(const struct task *task, struct task_input_time *time, 
     return ahead;
 }
 
-/* Count a record whose time never counts, and log the first one of the write batch. */
+/* Count a record whose timestamp was too far ahead. Log only the first one of each write batch. */
 static void note_ahead(struct task *task, const struct task_input *input, int64_t ts, int64_t at)
 {
     char line[400];
@@ -242,7 +244,7 @@ static void advance_to_record(struct task *task)
     struct partition_clock clock = input->time.clock;
     (void)partition_clock_add(&clock, meta->event_ts, task->settings->time_jump_max_ms);
     int64_t watermark = watermark_with(task, input, clock.time);
-    /* A record can confirm an earlier one with a greater time. Its own windows must stay open. */
+    /* This record may confirm an earlier, greater timestamp, but its own windows must stay open. */
     if (watermark > meta->event_ts)
         watermark = meta->event_ts;
     if (watermark > task->watermark)
@@ -257,7 +259,7 @@ static bool have_same_clock(const struct task *task, uint32_t a, uint32_t b)
              MR_IN_EVENT_TIME);
 }
 
-/* Follow the times of the inputs through the array until something is due. */
+/* Return how many records of the array can be processed before a window or timer is due. */
 static uint32_t count_until_due(struct task *task)
 {
     for (size_t i = 0; i < task->input_count; i++)
