@@ -36,11 +36,11 @@
  *   A partition is active unless all its records are processed and the others have waited long
  *   enough: it may hold the watermark back for at most idle.ms. If no partition has had a new
  *   record for idle.ms, none is active (a silence). The first record after a silence makes all
- *   partitions active again, because the others may have records of the same burst. If open windows
- *   take too much memory (state.bytes.max), only partitions with new records count. The time of an
- *   internal topic does not follow its records, but the times of the tasks that write it
- *   (processors/loop/writers.h). It advances between two steps, so a window or a timer can come
- *   after records with a later time.
+ *   partitions active again, because the others may have records of the same burst.
+ *   If open windows take too much memory (state.bytes.max), only partitions with new records count.
+ *   The time of an internal topic does not follow its records, but the times of the tasks that
+ *   write it (processors/loop/writers.h). It advances between two steps, so a window or a timer can
+ *   come after records with a later time.
  * LATE RECORDS
  *   A window has ended for a partition when the partition's own time has reached the window's
  *   end + grace. A record counts in the windows that contain its time and that have not ended for
