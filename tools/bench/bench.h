@@ -66,13 +66,14 @@ struct bench_client {
     struct leader *leader;
     bool consumes, watches_output;
     uint32_t sent, answered; /* numbers of requests; they are also the correlation ids */
-    int64_t waiting_since;   /* time of the last response, or of the first request after it */
+    int64_t waiting_since;   /* when the wait for the next response began */
     /* producers */
     struct pending *pending; /* a ring of --in-flight elements */
     size_t pending_first;
-    int64_t next_batch; /* with a rate: the number of its next batch in the schedule */
+    int64_t next_batch; /* with --rate: the number of this producer's next batch */
     /* consumers */
-    int32_t *partitions, *moved; /* all its partitions; those with records in the last response */
+    /* The partitions of this consumer; `moved`: those that had records in the last response. */
+    int32_t *partitions, *moved;
     size_t partition_count, moved_count;
     int32_t session_id, session_epoch;
 };
@@ -118,12 +119,12 @@ struct bench {
     uint64_t id;
     struct random random;
     struct interrupt interrupt;
-    struct arena arena; /* for the last response */
+    struct arena arena; /* holds the last decoded response */
     struct compressor compressor;
     clockid_t broker_clock;
 
     /* the cluster */
-    struct client_file file; /* its properties include the options -X */
+    struct client_file file; /* includes the properties given with -X */
     char *bootstrap;         /* HOST:PORT,... */
     struct bench_tls *tls;   /* NULL: plaintext */
     struct bench_sasl *sasl; /* NULL: no login */
@@ -137,7 +138,7 @@ struct bench {
     /* the load */
     struct bench_client *clients; /* first the producers, then the consumers */
     size_t producer_count, client_count;
-    struct prebuilt full, last; /* `last` has the records that do not fill a batch */
+    struct prebuilt full, last; /* `last`: the final, smaller batch, if there is one */
     int64_t now, start, wall_offset;
     int64_t batch_limit;               /* batches to send; INT64_MAX: until the time is over */
     int64_t batches_due, batches_sent; /* `batches_due` is used only with a rate */
@@ -163,7 +164,8 @@ struct bench {
 int64_t bench_clock(clockid_t clock);
 /* Set the exit code and the message, unless an earlier failure has set them. Returns false. */
 bool bench_fail(struct bench *bench, int exit_code, const char *format, ...) PRINTF_LIKE(3, 4);
-/* Fail because of an error of a link, or -ETIMEDOUT, -EINTR or -EBADMSG. Returns false. */
+/* Call bench_fail with a message for `error`, which is an error of a link, -ETIMEDOUT, -EINTR or
+ * -EBADMSG. Returns false. */
 bool bench_fail_link(struct bench *bench, const char *address, int error);
 /* Count an error code of the broker. */
 void bench_count_error(struct bench *bench, int16_t code);
@@ -175,7 +177,8 @@ int call_decode(struct bench *bench, enum api_key key, uint32_t correlation_id, 
 /* Send a request and wait for its response. Returns 0 or an error for bench_fail_link. */
 int call(struct bench *bench, struct link *link, enum api_key key, const void *request,
     void *response) MUST_CHECK;
-/* Connect to HOST:PORT, wait until the broker has answered, and log in. Returns as `call` does. */
+/* Connect to HOST:PORT, wait until the broker has answered, and log in. Returns 0 or an error for
+ * bench_fail_link. */
 int call_connect(struct bench *bench, struct link *link, const char *address) MUST_CHECK;
 /* Split HOST:PORT. Returns the host in new memory, or NULL if the text has another form. */
 char *address_split(const char *address, const char **ret_port);
@@ -188,7 +191,7 @@ bool topic_open(struct bench *bench);
 bool topic_read_offsets(struct bench *bench);
 /* Return the sum of the end offsets. */
 int64_t topic_end(const struct bench *bench);
-/* Delete the topic if it is temporary, and free the state of the cluster. */
+/* Delete the topic if it is temporary, and free what topic_open has allocated. */
 void topic_close(struct bench *bench);
 
 /* ---- producer.c, consumer.c ---- */

@@ -1,4 +1,4 @@
-/* Failures, and requests for which the program waits: before and after the load. See bench.h. */
+/* Records failures, and sends the blocking requests before and after the load. See bench.h. */
 #include <errno.h>
 #include <inttypes.h>
 #include <poll.h>
@@ -126,7 +126,8 @@ char *address_split(const char *address, const char **ret_port)
     return mem_strndup(address + brackets, (size_t)(colon - address) - 2 * brackets);
 }
 
-/* Add TLS to a link that has started to connect. Returns as `call` does. */
+/* Do the TLS handshake on a link that has started to connect. Returns 0 or an error for
+ * bench_fail_link. */
 static int shake_hands(struct bench *bench, struct link *link, const char *host)
 {
     int64_t deadline = bench_clock(CLOCK_MONOTONIC) + bench->settings->timeout_s * NS_PER_S;

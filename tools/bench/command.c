@@ -157,7 +157,7 @@ static bool check_resources(struct bench *bench)
             "the connections need %" PRId64 " open files, but `ulimit -Hn` is %ju", needed,
             (uintmax_t)files.rlim_max);
     files.rlim_cur = files.rlim_max;
-    (void)setrlimit(RLIMIT_NOFILE, &files); /* a failure shows when a socket is opened */
+    (void)setrlimit(RLIMIT_NOFILE, &files); /* if this fails, opening a socket fails later */
     if (settings->broker_pid &&
         clock_getcpuclockid((pid_t)settings->broker_pid, &bench->broker_clock) != 0)
         return bench_fail(

@@ -23,7 +23,7 @@ void consumer_queue(struct bench *bench, struct bench_client *client)
         .partitions_count = (int32_t)count };
     struct fetch_request request;
     struct out out = { 0 };
-    /* Without a session, begin with another partition each time, so that none starves. */
+    /* Without a fetch session, rotate the order of the partitions, so that none starves. */
     for (size_t i = 0; i < count; i++) {
         int32_t index = indices[(i + client->sent) % count];
         topic.partitions[i] = (struct fetch_request_partition){ .partition = index,
@@ -122,7 +122,7 @@ static bool read_batches(struct bench *bench, int32_t index, struct bytes run)
     while ((outcome = batch_next(&run, &batch)) == BATCH_OK) {
         int64_t next = batch_last_offset(&batch) + 1, position = partition->position;
         if (!bench->produces && position >= partition->end)
-            return true; /* written after the start */
+            return true; /* this batch was written after the run began */
         if (next <= position)
             continue;
         if (!count_batch(

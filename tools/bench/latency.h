@@ -27,8 +27,8 @@ struct latency_summary {
 
 /* Add a time `count` times. A negative time counts as 0. */
 void latency_add(struct latency *latency, int64_t ns, uint64_t count);
-/* Return a time that at least `per_mille` thousandths of the times do not exceed; 0 if the
- * histogram is empty. */
+/* Return the percentile `per_mille` / 10: at least this share of the added times is not above the
+ * result. Returns 0 if the histogram is empty. */
 int64_t latency_percentile(const struct latency *latency, unsigned per_mille);
 struct latency_summary latency_summarize(const struct latency *latency);
 

@@ -2,9 +2,9 @@
  * The event loop of the load. See bench.h.
  *
  * At a fixed rate, batch number n is due at start + n * (time per batch) and belongs to producer n
- * % producer_count. A producer with too many requests in flight sends it later, but its latency
- * counts from the time at which it was due. So a broker that stalls cannot hide the stall by
- * delaying requests.
+ * % producer_count. A producer with too many requests in flight sends the batch later, but the
+ * latency still counts from the time at which the batch was due. So a broker that stalls cannot
+ * hide the stall by delaying requests.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -24,8 +24,8 @@ struct loop {
     int epoll, timer;
     int64_t timer_at, check_at, interval_at;
     int64_t stop_at;                      /* no batches are sent later; INT64_MAX: no limit */
-    int64_t offsets_stored;               /* in the topic at the start */
-    int64_t offsets_checked, progress_at; /* the last check that saw offsets_fetched change */
+    int64_t offsets_stored;               /* number of offsets in the topic at the start */
+    int64_t offsets_checked, progress_at; /* offsets_fetched at the last check; when it last grew */
 };
 
 /* ---- connections ---------------------------------------------------------------------------- */
@@ -92,7 +92,7 @@ static void close_clients(struct bench *bench)
     bench->clients = NULL;
 }
 
-/* Queue the client's next requests, and send. */
+/* Queue the client's next requests, and send as much as the socket takes. */
 static bool send_requests(struct loop *loop, struct bench_client *client)
 {
     struct bench *bench = loop->bench;
@@ -128,7 +128,7 @@ static bool receive_responses(struct bench *bench, struct bench_client *client)
 
 /* ---- time ----------------------------------------------------------------------------------- */
 
-/* Offer the batches that have become due to their producers. */
+/* Let the producers send the batches that have become due. */
 static bool send_due(struct loop *loop)
 {
     struct bench *bench = loop->bench;
@@ -150,7 +150,7 @@ static bool has_produced_all(const struct bench *bench)
     return bench->in_flight == 0;
 }
 
-/* Fail if a response, or a record that must exist, has been missing for too long. */
+/* Fail if a response or an expected record has not arrived within --timeout. */
 static bool check_progress(struct loop *loop)
 {
     struct bench *bench = loop->bench;
@@ -171,7 +171,7 @@ static bool check_progress(struct loop *loop)
                bench->total.consumed.records, bench->settings->timeout_s);
 }
 
-/* Do the work that is due, and set the timer for the next. */
+/* Do the periodic work that is due, and set the timer to the next deadline. */
 static bool handle_time(struct loop *loop)
 {
     struct bench *bench = loop->bench;
@@ -269,8 +269,9 @@ static void start_load(struct loop *loop)
         continue;
 }
 
-/* Fail unless the topic has grown by the produced records. Without acknowledgements they may still
- * be on their way, and an acknowledgement of the leader alone precedes the replication. */
+/* Fail unless the topic grows by the number of produced records within --timeout. The wait is
+ * needed: with acks=0 records may still be in transit, and with acks=1 they may not be
+ * replicated. */
 static void check_stored(struct bench *bench, int64_t end_before)
 {
     int64_t deadline = bench_clock(CLOCK_MONOTONIC) + bench->settings->timeout_s * NS_PER_S;

@@ -4,7 +4,7 @@
  *     | request header ... partition | batch header | first record: key, stamp | all other bytes |
  *     '------------------- head: copied and changed each time -----------------'-- tail: shared -'
  *
- * The checksum is combined from that of the head and that of the tail, which is computed once.
+ * The CRC of the tail is computed once. For each request it is combined with the CRC of the head.
  */
 #include "protocol/base/crc32c.h"
 #include "protocol/base/mem.h"
@@ -119,7 +119,7 @@ bool producer_is_ready(const struct bench *bench, const struct bench_client *cli
                                  : bench->batches_sent < bench->batch_limit;
 }
 
-/* Return the checksum of a request from `from` to its end, with `head` instead of its own head. */
+/* Return the CRC of a request from byte `from` to its end, using the modified copy `head`. */
 static uint32_t crc_from(const struct prebuilt *request, const uint8_t *head, size_t from)
 {
     return crc32c_combine(crc32c(0, head + from, request->head_size - from), request->tail_crc,

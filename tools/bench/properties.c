@@ -19,7 +19,7 @@ static bool is_known(const char *key)
     return false;
 }
 
-/* Map librdkafka's alias of the key for the SASL mechanism to one name. */
+/* Change the key sasl.mechanisms, an alias in librdkafka, to sasl.mechanism. */
 static void normalize_key(char *key)
 {
     if (strcmp(key, "sasl.mechanisms") == 0)

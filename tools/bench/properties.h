@@ -1,6 +1,6 @@
 /*
- * properties.h - the properties of `millrace bench`: those of the client's file (client_file.h),
- * and then the options -X. They have the names and the defaults of librdkafka's.
+ * properties.h - the properties of `millrace bench`. They come from the client file (client_file.h)
+ * and then from the options -X. Their names and defaults are as in librdkafka.
  */
 #ifndef BENCH_PROPERTIES_H
 #define BENCH_PROPERTIES_H

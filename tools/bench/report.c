@@ -59,7 +59,8 @@ static double milliseconds(int64_t ns)
     return (double)ns / 1e6;
 }
 
-/* Return the traffic by which the CPU time is divided. */
+/* Return the traffic for the figures of CPU time per amount: the produced traffic if the run
+ * produces, otherwise the consumed traffic. */
 static const struct bench_traffic *main_traffic(
     const struct bench *bench, const struct counters *counters)
 {

@@ -19,7 +19,7 @@ enum { REASON_SIZE = 300, NONCE_BYTES = 18, ITERATIONS_MAX = 1000 * 1000 };
 struct bench_sasl {
     const char *mechanism_name, *user, *password;
     enum sasl_mechanism mechanism;
-    /* The keys for the last salt. Deriving them for each of many links would take minutes. */
+    /* The keys for the last salt are cached: deriving them for every link could take minutes. */
     struct scram_credential credential;
     uint8_t salted[SCRAM_DIGEST_MAX];
     char reason[REASON_SIZE];
@@ -63,7 +63,8 @@ const char *sasl_reason(const struct bench *bench)
     return bench->sasl ? bench->sasl->reason : "";
 }
 
-/* Keep the printable characters of a reason, which can come from the broker. Returns -ENOKEY. */
+/* Store the reason of a failed login. It can come from the broker, so unprintable characters become
+ * '?'. Returns -ENOKEY. */
 static int fail(struct bench_sasl *sasl, struct bytes reason)
 {
     size_t len = reason.len < REASON_SIZE ? reason.len : REASON_SIZE - 1;
@@ -114,8 +115,9 @@ static size_t write_first(const char *user, struct out *to)
     return position;
 }
 
-/* Read the server's first message, and derive the keys for its salt. *nonce is the client's nonce,
- * and becomes that of both sides. Returns false if the message is invalid. */
+/* Read the server's first message, and derive the keys for its salt. The client's nonce in *nonce
+ * is replaced by the combined nonce of client and server. Returns false if the message is
+ * invalid. */
 static bool read_challenge(struct bench_sasl *sasl, struct bytes text, struct bytes *nonce)
 {
     struct scram_credential *keys = &sasl->credential;
@@ -147,8 +149,8 @@ static bool read_challenge(struct bench_sasl *sasl, struct bytes text, struct by
     return true;
 }
 
-/* Append the proof to the client's last message, and the server's last message to `expected`.
- * `messages` is the text that both sides sign. */
+/* Append the client's proof to `last`, the client's final message. Append the signature that the
+ * server must send to `expected`. `messages` is the text that both sides sign. */
 static void write_proof(
     const struct bench_sasl *sasl, struct bytes messages, struct out *last, struct out *expected)
 {

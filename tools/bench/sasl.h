@@ -11,8 +11,8 @@
 bool sasl_open(struct bench *bench) MUST_CHECK;
 void sasl_close(struct bench *bench);
 
-/* Log in on a connected link. Returns as `call` does. After -ENOKEY, sasl_reason describes the
- * failure. */
+/* Log in on a connected link. Returns 0 or an error for bench_fail_link. After -ENOKEY, sasl_reason
+ * describes the failure. */
 int sasl_login(struct bench *bench, struct link *link) MUST_CHECK;
 const char *sasl_reason(const struct bench *bench);
 

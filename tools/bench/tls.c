@@ -22,7 +22,8 @@ struct bench_tls {
 
 /* ---- certificates ---------------------------------------------------------------------------- */
 
-/* The properties that add to a store, up to NULL. Those that end with ".pem" have the text. */
+/* The properties that supply certificates and keys; each list ends with NULL. The value of a ".pem"
+ * property is the PEM text itself, not a path. */
 static const char *const trust_keys[] = { "ssl.ca.location", "ssl.ca.pem", NULL };
 static const char *const own_keys[] = { "ssl.keystore.location", "ssl.certificate.location",
     "ssl.certificate.pem", "ssl.key.location", "ssl.key.pem", NULL };
@@ -172,7 +173,7 @@ static ssize_t receive_records(void *session, uint8_t *to, size_t room)
     for (size_t len; room - total >= RECORD; total += len) {
         if (!SSL_read_ex(session, to + total, RECORD, &len)) {
             int error = failure(session);
-            return total ? (ssize_t)total : error; /* the next call fails again */
+            return total ? (ssize_t)total : error; /* after data, the next call gets the error */
         }
     }
     return (ssize_t)total;

@@ -1,6 +1,6 @@
 /*
- * tls.h - TLS for the links of `millrace bench`. Records are as large as TLS allows, like those of
- * Kafka's Java client.
+ * tls.h - TLS for the links of `millrace bench`. TLS records have the maximum size, as with Kafka's
+ * Java client.
  */
 #ifndef BENCH_TLS_H
 #define BENCH_TLS_H
@@ -13,8 +13,8 @@ void tls_close(struct bench *bench);
 
 /* Add TLS to a link that has started to connect to `host`. */
 void tls_begin(struct bench *bench, struct link *link, const char *host);
-/* Continue the handshake. Returns 0 when it is finished, the event of poll that it waits for, or
- * -errno. After -EKEYREJECTED, from the link too, tls_reason describes the failure. */
+/* Continue the handshake. Returns 0 when it is finished, the poll event to wait for, or -errno. If
+ * this function or the link returns -EKEYREJECTED, tls_reason describes the failure. */
 int tls_handshake(struct link *link) MUST_CHECK;
 const char *tls_reason(const struct bench *bench);
 

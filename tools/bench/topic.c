@@ -157,7 +157,7 @@ static int read_offsets(struct bench *bench)
     return code;
 }
 
-/* Fail unless the result of a step is 0. */
+/* Return true if `code`, the result of a step, is 0. Otherwise call bench_fail. */
 static bool check_step(struct bench *bench, int code)
 {
     return !code || bench_fail(bench, EXIT_FAILED, "topic %s: %s (%s)", bench->topic,
@@ -197,7 +197,7 @@ static bool create_topic(struct bench *bench)
         topic.configs[i].name = bytes_of(text, len);
         topic.configs[i].value = bytes_text(text + len + 1);
     }
-    bench->delete_topic = !settings->topic; /* it may exist even if no response arrives */
+    bench->delete_topic = !settings->topic; /* the topic may exist even without a response */
     if (!call_at(bench, &link, bench->controller_address, API_CREATE_TOPICS, &request, &response) &&
         response.topics_count == 1 && response.topics->error_code) {
         int16_t code = response.topics->error_code;
@@ -213,7 +213,8 @@ static bool create_topic(struct bench *bench)
     return !bench->exit_code;
 }
 
-/* Read leaders and offsets. The leaders of a new topic can need some time. */
+/* Read leaders and offsets. Retries until --timeout, because a new topic may have no leaders
+ * yet. */
 static bool await_leaders(struct bench *bench)
 {
     int64_t deadline = bench_clock(CLOCK_MONOTONIC) + bench->settings->timeout_s * NS_PER_S;
@@ -251,7 +252,7 @@ bool topic_open(struct bench *bench)
     return await_leaders(bench);
 }
 
-/* Delete the topic. A failure is printed at once, because it may follow another one. */
+/* Delete the topic. Prints a failure at once, because bench_fail keeps only the first failure. */
 static void delete_topic(struct bench *bench)
 {
     struct bytes name = bytes_text(bench->topic);
