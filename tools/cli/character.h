@@ -12,12 +12,12 @@ struct character {
     size_t shown_len;
 };
 
-/* Change the locale of this thread to UTF-8. In another one, all characters beyond ASCII have the
- * width 1. Returns the locale for character_end, which restores it. */
+/* Change the locale of this thread to UTF-8; in other locales, all non-ASCII characters have the
+ * width 1. Returns the previous locale, which character_end restores. */
 locale_t character_begin(void);
 void character_end(locale_t before);
-/* Return the character at the start of a text that is not empty. An invalid byte is a character of
- * its own. */
+/* Return the first character of `text`, which must not be empty. An invalid byte counts as one
+ * character. */
 struct character character_at(const char *text);
 
 #endif

@@ -1,4 +1,4 @@
-/* Starts the program millrace-client, which alone uses librdkafka. See client_program.h. */
+/* Starts millrace-client, the only program that uses librdkafka. See client_program.h. */
 #include "tools/cli/client_program.h"
 
 #include <errno.h>

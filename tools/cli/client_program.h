@@ -2,9 +2,9 @@
 #ifndef TOOLS_CLIENT_PROGRAM_H
 #define TOOLS_CLIENT_PROGRAM_H
 
-/* Replace this process by millrace-client with the same arguments. It must be in the same directory
- * or, if Millrace is installed, in ../libexec/millrace. Returns only on failure: prints the reason,
- * and returns the exit code. */
+/* Replace this process by millrace-client with the same arguments. That program must be in the
+ * directory of this one or, if Millrace is installed, in ../libexec/millrace. Returns only on
+ * failure: prints the reason, and returns the exit code. */
 int client_program_run(char **argv);
 
 #endif

@@ -53,7 +53,7 @@ static void *option_field(struct settings *settings, const struct option *option
     return (char *)settings + option->offset;
 }
 
-/* The names of values, as the help shows them, that may have a unit. */
+/* The names of option values, as shown in the help, that accept a unit. */
 static const struct measure {
     const char *value, *hint;
     enum quantity kind;
@@ -216,8 +216,8 @@ static int set_presets(struct parse *parse)
     return 0;
 }
 
-/* Return whether a word is an option. One that has a space after its dashes is a text, such as an
- * SQL statement that begins with a comment. */
+/* Return whether a word is an option. A word with white space after its dashes is an argument, such
+ * as an SQL statement that begins with a comment. */
 static bool is_option(const char *word)
 {
     return word[0] == '-' && word[1] != '\0' && !isspace((unsigned char)word[strspn(word, "-")]);

@@ -8,15 +8,15 @@
 #include "protocol/base/check.h"
 #include "protocol/base/mem.h"
 
-/* A signal handler gets no pointer, so it finds the function here. */
+/* A signal handler has no context argument, so the callback is stored here. */
 static struct {
     void (*last)(void *context, int signal);
     void *context;
     void *stack;
 } watch;
 
-/* SA_RESETHAND has removed the handler. So the signal ends the process when it comes again, after
- * this function. */
+/* Call the callback, and raise the signal again. SA_RESETHAND has removed this handler, so the
+ * signal then ends the process. */
 static void handle(int number)
 {
     if (watch.last)

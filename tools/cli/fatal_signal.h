@@ -5,11 +5,11 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Call `last` when the process crashes, or when SIGINT, SIGTERM, SIGHUP or SIGQUIT ends it. The
- * function may only call what is safe in a signal handler (signal-safety(7)). Signals that already
- * have a handler, for example of a sanitizer, keep it. */
+/* Call `last` when the process crashes, or when SIGINT, SIGTERM, SIGHUP or SIGQUIT ends it. `last`
+ * must be async-signal-safe (signal-safety(7)). A signal that already has a handler, for example a
+ * sanitizer's, keeps that handler. */
 void fatal_signal_watch(void (*last)(void *context, int signal), void *context);
-/* Do not call the function any more. */
+/* Stop calling the function that was passed to fatal_signal_watch. */
 void fatal_signal_forget(void);
 
 /* A text that is made in a signal handler. The end is cut off if it does not fit. */

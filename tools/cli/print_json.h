@@ -7,7 +7,7 @@
 
 /* Print `value` on stdout as one line, and release it. */
 void print_json(json_t *value);
-/* Do the same with at most `digits` significant digits in real numbers. */
+/* Like print_json, but with at most `digits` significant digits in real numbers. */
 void print_json_rounded(json_t *value, int digits);
 
 /* Return a JSON string, or null for NULL and for text that is not UTF-8. */

@@ -117,7 +117,7 @@ static bool is_null(struct bytes json)
     return !json.data || json.data[0] == 'n';
 }
 
-/* Begin to visit an object or an array of a line that has been checked. */
+/* Return an iterator over a JSON object or array, which must have been validated. */
 static struct json_iter visit(struct bytes json)
 {
     struct json_iter iter;

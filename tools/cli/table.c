@@ -60,8 +60,8 @@ static size_t text_width(const char *text)
     return width;
 }
 
-/* Return the length in bytes of the part of `text` that fits into `limit` columns, at least one
- * character, and its width. If possible, the part ends after a space or punctuation. */
+/* Return how many bytes of `text` fit into `limit` columns, but at least one character. *ret_width
+ * is the width of that part. If possible, the part ends after a space or punctuation. */
 static size_t line_length(const char *text, size_t limit, size_t *ret_width)
 {
     size_t len = 0, width = 0, good_len = 0, good_width = 0;
@@ -95,7 +95,7 @@ static void print_text(const char *text, size_t len, FILE *to)
 
 struct layout {
     size_t *widths;     /* of each column */
-    const char **rests; /* the text of each cell of a row that is not printed yet */
+    const char **rests; /* for each cell of the current row: the text still to print */
 };
 
 /* Print one line of a row, and remove it from `rests`. Blank cells at its end are left out. Returns

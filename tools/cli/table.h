@@ -15,7 +15,7 @@ struct table {
     char **cells; /* all cells, row by row */
     size_t count, capacity;
     size_t *widths; /* of the columns, if the table is printed in parts; otherwise NULL */
-    bool continued; /* the heads were printed before */
+    bool continued; /* the titles were printed with an earlier part */
 };
 
 void table_init(struct table *table, const char *const *heads, size_t columns);
@@ -23,11 +23,11 @@ void table_init(struct table *table, const char *const *heads, size_t columns);
  * "-". Control characters and invalid UTF-8 are printed as '?', so that a name cannot send
  * commands to a terminal. */
 void table_cell(struct table *table, const char *format, ...) PRINTF_LIKE(2, 3);
-/* Print the heads of the columns and all complete rows. If `to` is a terminal, the table is made to
- * fit its width. */
+/* Print the titles of the columns and all complete rows. If `to` is a terminal, the table is made
+ * to fit its width. */
 void table_print(const struct table *table, FILE *to);
-/* Do the same for a terminal with `limit` columns; 0: no limit. Long texts of left-aligned columns
- * take several lines, so that no text is lost; numbers are never split. */
+/* Like table_print, for a terminal with `limit` columns; 0: no limit. Long texts of left-aligned
+ * columns wrap, so that no text is lost; numbers are never split. */
 void table_print_within(const struct table *table, size_t limit, FILE *to);
 void table_done(struct table *table);
 
