@@ -1,4 +1,4 @@
-/* Begins and ends an attempt, and has what its other files share. See worker.h. */
+/* Begins and ends an attempt, and has the helpers that the worker's files share. See worker.h. */
 #include <errno.h>
 #include <stdio.h>
 #include <sys/eventfd.h>
@@ -59,8 +59,8 @@ int attempt_start_feed(struct attempt *attempt, struct feed *feed)
     return error ? attempt_error(attempt, feed->topic, error) : 0;
 }
 
-/* Let librdkafka fetch at once. Before version 2.2 it pauses for up to a second after a queue was
- * full, unless it has to send another request. */
+/* Make librdkafka fetch at once, by sending it another request. Before version 2.2 it otherwise
+ * pauses for up to a second after a queue was full. */
 static void resume_fetching(struct attempt *attempt, struct feed *feed)
 {
     int64_t low, high;
@@ -126,7 +126,7 @@ static size_t queue_bytes(const struct job_processor *processor)
     return share > WORKER_QUEUE_BYTES_MIN ? share : WORKER_QUEUE_BYTES_MIN;
 }
 
-/* Open the consumer of the task. It reads the offsets of the group, but is no member. */
+/* Open the consumer of the task. It reads the group's offsets, but does not join the group. */
 static int open_consumer(struct attempt *attempt)
 {
     char kilobytes[NUMBER_SIZE], records[NUMBER_SIZE];
@@ -140,7 +140,7 @@ static int open_consumer(struct attempt *attempt)
         { "enable.auto.offset.store", "false" },
         { "enable.partition.eof", "true" },
         { "auto.offset.reset", "error" },
-        { "fetch.wait.max.ms", "100", true }, /* the end of a partition is known so much later */
+        { "fetch.wait.max.ms", "100", true }, /* delays the end-of-partition event */
         { "fetch.error.backoff.ms", "100", true },
         { "queued.max.messages.kbytes", kilobytes, true },
         { "queued.min.messages", records, true },

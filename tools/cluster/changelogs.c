@@ -1,8 +1,8 @@
 /*
- * Follows the offsets of a task's changelogs, copies them to the snapshots, and deletes their
- * starts. See worker.h.
+ * Tracks the offsets of a task's changelogs, copies their records to the snapshots, and deletes the
+ * records that no restore needs. See worker.h.
  *
- * A store needs the offset of its next record before it is written, but the markers of transactions
+ * A store needs the offset of its next record before the record is written, but transaction markers
  * take offsets, too. So log_next is a lower bound, which each commit corrects. A restore that
  * begins a few records too early gives the same state. A snapshot has the true offsets.
  */

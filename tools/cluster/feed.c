@@ -80,7 +80,8 @@ struct buffer *feed_chunk(struct feeds *feeds, struct bytes batches)
     return buffer;
 }
 
-/* If a record is a statement, pass it to the writers. Its header has the control batch. */
+/* If the record is a watermark message (a statement), pass it to feed->writers and return true. The
+ * message is a control batch in the value of the record's first header. */
 static bool take_statement(struct feeds *feeds, struct feed *feed, const struct record_view *record)
 {
     struct bytes headers = record->headers;
@@ -119,7 +120,7 @@ static void add_record(struct feeds *feeds, const struct record_view *record)
               builder, (int32_t)(record->offset - builder->options.base_offset), record) == 0);
 }
 
-/* Add a record to the next chunk, unless it was read before or is a statement. */
+/* Add a record to the next chunk, unless it was read before or is a watermark message. */
 static void take_record(
     struct feeds *feeds, struct feed *feed, const struct record_view *record, int64_t *chunk_end)
 {
@@ -211,7 +212,8 @@ static int take_batch(
     return r ? r : record_reader_end(&reader);
 }
 
-/* Replace a chunk of an internal topic by one without its statements, or by NULL. */
+/* Pass the watermark messages in a chunk of an internal topic to feed->writers. Replace *chunk by a
+ * chunk with the other records, or by NULL if there are none. */
 static int take_statements(
     struct feeds *feeds, struct feed *feed, struct buffer **chunk, int64_t *chunk_end)
 {

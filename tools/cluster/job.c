@@ -46,7 +46,7 @@ static int refuse(char error[JOB_ERROR_SIZE], const char *format, ...)
     return -EINVAL;
 }
 
-/* Refuse what a broker refuses, too. */
+/* Check the selected processors and their settings by the same rules as a broker. */
 static int check_selection(const struct job *job, char error[JOB_ERROR_SIZE])
 {
     const struct selection *selection = &job->selection;

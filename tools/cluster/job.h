@@ -32,12 +32,12 @@ struct layout {
 
 struct job_processor {
     struct job *job;
-    char *name; /* also of its consumer group */
+    char *name; /* also the name of its consumer group */
     struct task_settings settings;
     enum codec compression; /* the producer compresses; `settings` has CODEC_NONE */
     char **targets;
     size_t target_count;
-    char *checkpoints; /* the topic of saved_task.h */
+    char *checkpoints; /* the topic NAME.checkpoints (saved_task.h) */
     struct layout layout;
 };
 
@@ -49,13 +49,14 @@ struct job {
     size_t processor_count;
 };
 
-/* Load the file that is the argument of a command. Returns an exit code. */
+/* Load the plugin file that the command line names. Returns an exit code. */
 int job_load(struct plugin *plugin, const struct settings *command) MUST_CHECK;
-/* Load the file, and read the settings. Returns an exit code. Call job_done in any case. */
+/* Load the plugin, and read the settings. Returns an exit code. Call job_done in any case. */
 int job_open(struct job *job, const struct job_options *options) MUST_CHECK;
 void job_done(struct job *job);
 
-/* Return the topic of a target. The index `target_count` stands for the topic of the saved task. */
+/* Return the name of the topic with the index `target` among those that the processor writes. The
+ * index `target_count` stands for NAME.checkpoints. */
 static inline const char *job_target_name(const struct job_processor *processor, size_t target)
 {
     return target < processor->target_count ? processor->targets[target] : processor->checkpoints;
@@ -72,18 +73,18 @@ int64_t job_wall_ms(void);
 /* A list of these ends with a NULL key. */
 struct client_setting {
     const char *key, *value;
-    bool preset; /* the user can set another value */
+    bool preset; /* only a default: the user can override it */
 };
-/* Refuse properties of -X that would break the guarantees. Returns an exit code. */
+/* Refuse -X properties that would break exactly-once processing. Returns an exit code. */
 int clients_check(const struct common *common) MUST_CHECK;
 /* Open a session with these settings. `conf` comes from session_conf. Returns an exit code. */
 int client_open(struct session *session, rd_kafka_type_t type, rd_kafka_conf_t *conf,
     const struct client_setting *settings) MUST_CHECK;
-/* Return whether an error comes again until the user changes rights, settings or the processor. */
+/* Return whether an error will recur until the user changes rights, settings or the processor. */
 bool client_error_is_permanent(rd_kafka_resp_err_t error);
 /* Return whether the same request can succeed later. */
 bool client_error_can_pass(rd_kafka_resp_err_t error);
-/* Ask for the metadata of a topic. After success it has this one topic; the caller destroys it. */
+/* Request the metadata of one topic. After success, the caller destroys *ret. */
 rd_kafka_resp_err_t client_metadata(rd_kafka_t *rk, const char *topic, int timeout_ms,
     const struct rd_kafka_metadata **ret) MUST_CHECK;
 /* Ask for the number of partitions of a topic. */
@@ -98,9 +99,10 @@ rd_kafka_resp_err_t client_trim(
 /* Create the topics that are missing, and set the layout of each processor. Returns an exit
  * code. */
 int layout_create(struct job *job, struct session *session) MUST_CHECK;
-/* Ask for the present layout of a processor that has one. Returns 0, or -EAGAIN if the cluster does
- * not answer. Returns -ENOENT (a topic is missing) and -EINVAL (the state does not fit the
- * partitions) with a message in `error`. Call layout_done only after success. */
+/* Read the current layout of a processor from the cluster; layout_create must have run. Returns 0,
+ * or -EAGAIN if the cluster does not answer. Returns -ENOENT (a topic is missing) or -EINVAL (the
+ * state does not fit the partitions) with a message in `error`. Call layout_done only after
+ * success. */
 int layout_read(const struct job_processor *processor, rd_kafka_t *rk, struct layout *ret,
     char error[JOB_ERROR_SIZE]) MUST_CHECK;
 bool layout_equal(const struct job_processor *processor, const struct layout *other);

@@ -3,7 +3,7 @@
  *
  * The first start of a processor fixes the number of its tasks: NAME.checkpoints gets a partition
  * for each. Task i reads the input partitions whose number is i modulo the number of tasks. So a
- * key stays with its state if the partitions of an input are multiplied.
+ * key stays with its state if an input's partition count grows to a multiple of the old one.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -29,8 +29,8 @@ static const char *const checkpoints[] = { "cleanup.policy", "compact", "segment
     NULL };
 static const char *const internal[] = { "cleanup.policy", "delete", "retention.ms", "-1",
     "retention.bytes", "-1", "segment.bytes", TARGETS_INTERNAL_SEGMENT_BYTES, NULL };
-/* A task deletes the start of its changelog, which needs the policy `delete`. Tombstones stay until
- * then (100 years), because an old copy on a local disk needs them. */
+/* A task deletes the oldest records of its changelog, which needs the policy `delete`. Compaction
+ * must keep tombstones until then (hence 100 years), because an old local snapshot needs them. */
 static const char *const changelog[] = { "cleanup.policy", "compact,delete", "retention.ms", "-1",
     "retention.bytes", "-1", "delete.retention.ms", "3153600000000", "segment.bytes",
     TARGETS_INTERNAL_SEGMENT_BYTES, NULL };
@@ -54,12 +54,12 @@ static int create_topic(
     json_decref(all);
     if (!failure.error)
         job_log(LOG_INFO, "created the topic %s", name);
-    if (failure.error == RD_KAFKA_RESP_ERR_TOPIC_ALREADY_EXISTS) /* by another copy */
+    if (failure.error == RD_KAFKA_RESP_ERR_TOPIC_ALREADY_EXISTS) /* by another process */
         return EXIT_DONE;
     return admin_check(session, failure);
 }
 
-/* Find the partitions of a topic, which is created with `partitions` if it is missing. */
+/* Get the partition count of a topic. A missing topic is created with `partitions` partitions. */
 static int open_topic(struct session *session, const char *name, int32_t partitions,
     const char *const *configs, int32_t *ret)
 {
@@ -70,7 +70,7 @@ static int open_topic(struct session *session, const char *name, int32_t partiti
     return code ? code : session_partitions(session, name, true, ret);
 }
 
-/* Create a target if it is missing, and read how large its record batches can be. */
+/* Create a topic that the processor writes, if it is missing, and read its max.message.bytes. */
 static int open_target(struct session *session, struct job_processor *processor, size_t index,
     int32_t partitions, const char *const *configs)
 {
@@ -147,7 +147,7 @@ static int check_at_start(const struct job_processor *processor)
     return EXIT_USAGE;
 }
 
-/* Create the internal topics among the outputs; without `internals`, create the other outputs. */
+/* Create the processor's internal output topics if `internals` is set, otherwise the rest. */
 static int open_outputs(
     struct session *session, struct job_processor *processor, bool internals, int32_t partitions)
 {
@@ -189,7 +189,7 @@ static int open_processor(struct session *session, struct job_processor *process
     if (!code && client_partitions(session->rk, processor->checkpoints, session_timeout_ms(session),
                      &layout->tasks))
         layout->tasks = settings->processor->flags & MR_P_ONE_TASK ? 1 : most;
-    if (!code) /* before the number of tasks is fixed */
+    if (!code) /* check before the new topic fixes the number of tasks */
         code = check_at_start(processor);
     if (!code)
         code =

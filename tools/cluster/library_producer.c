@@ -1,9 +1,9 @@
 /*
- * librdkafka's producer, for a task that can't use its own one. See worker.h.
+ * Sends a task's records with librdkafka's producer, if own_producer.c can't be used. See worker.h.
  *
- * librdkafka has three kinds of errors. A retriable call is repeated. After an abortable error the
- * transaction is aborted, and after a fatal one the producer is destroyed. Both end the attempt,
- * and end the task if another attempt would meet the same error.
+ * librdkafka has three kinds of errors. After a retriable error the call is repeated. After an
+ * abortable error the transaction is aborted, and after a fatal error the producer is destroyed.
+ * These two end the attempt. They also end the task if another attempt would get the same error.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -16,7 +16,7 @@ enum { NUMBER_SIZE = 24, ERROR_TEXT_SIZE = 512 };
 
 /* ---- errors ---------------------------------------------------------------------------------- */
 
-/* Return the status for a call that has failed, and free the error. */
+/* Set the attempt's reason from a failed call, and free `error`. Returns -EIO or -EAGAIN. */
 static int call_failed(struct attempt *attempt, const char *what, rd_kafka_error_t *error)
 {
     char fatal[ERROR_TEXT_SIZE];
@@ -34,7 +34,8 @@ static int call_failed(struct attempt *attempt, const char *what, rd_kafka_error
 
 enum { REPEAT = 1 };
 
-/* Handle the result of a call. Returns REPEAT if it must be called again. */
+/* Check the result of a librdkafka call, and free `error`. Returns 0 after success, REPEAT if the
+ * call must be retried, or a negative status (worker.h) that ends the attempt. */
 static int judge(struct attempt *attempt, const char *what, rd_kafka_error_t *error)
 {
     if (!error)
@@ -50,7 +51,8 @@ static int judge(struct attempt *attempt, const char *what, rd_kafka_error_t *er
 
 /* ---- the producer ---------------------------------------------------------------------------- */
 
-/* Note the offset of a record of a changelog, or the cause of a failure. */
+/* Handle a delivery report: store the offset of a changelog record, or the first permanent
+ * error. */
 static void delivered(rd_kafka_t *rk, const rd_kafka_message_t *message, void *opaque)
 {
     struct attempt *attempt = container_of(opaque, struct attempt, producer);
@@ -80,7 +82,7 @@ static int open_producer(struct attempt *attempt)
         { "acks", "all" },
         { "batch.size", batch_bytes },
         { "message.max.bytes", "104857600" }, /* the task checks the limits of the topics */
-        { "linger.ms", "100", true },         /* a commit does not wait for it */
+        { "linger.ms", "100", true },         /* a commit flushes without this delay */
         { "compression.codec", codec_name(processor->compression), !processor->compression },
         { NULL },
     };
@@ -105,7 +107,7 @@ static int library_connect(struct attempt *attempt)
         int32_t ignored;
         if (!(attempt->targets[i] = rd_kafka_topic_new(rk, name, NULL)))
             return attempt_error(attempt, name, rd_kafka_last_error());
-        /* Otherwise librdkafka asks for the leaders up to a second later. */
+        /* Request the metadata now; librdkafka would look up the leaders up to a second later. */
         answers = answers && !client_partitions(rk, name, WORKER_CALL_MS, &ignored);
     }
     do
@@ -117,7 +119,7 @@ static int library_connect(struct attempt *attempt)
 static void library_disconnect(struct attempt *attempt)
 {
     rd_kafka_t *rk = attempt->producer.rk;
-    if (attempt->in_transaction) { /* if this fails, the next owner or a time limit aborts it */
+    if (attempt->in_transaction) { /* if the abort fails, the next owner or a timeout aborts */
         rd_kafka_error_t *error = rd_kafka_abort_transaction(rk, WORKER_CALL_MS);
         if (error)
             rd_kafka_error_destroy(error);

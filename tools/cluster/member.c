@@ -6,8 +6,8 @@
 #include "protocol/base/mem.h"
 
 enum {
-    /* A broker that starts may not know a topic yet, and the partitions of two joined topics are
-     * not added at the same moment. So a layout must be wrong several times. */
+    /* The processor fails only after this many invalid layouts in a row. A starting broker may not
+     * know a topic yet, and two joined topics do not get new partitions at the same moment. */
     BAD_LAYOUTS_MAX = 3,
     ERROR_TEXT_SIZE = 512,
 };
@@ -177,7 +177,7 @@ void member_close(struct member *member)
     if (member->stuck)
         return;
     if (member->workers)
-        (void)rd_kafka_consumer_close(member->session.rk); /* or the session timeout ends it */
+        (void)rd_kafka_consumer_close(member->session.rk); /* on failure, the session times out */
     session_close(&member->session);
     mem_free(member->workers);
 }
@@ -225,8 +225,8 @@ void member_check_layout(struct member *member)
     }
 }
 
-/* Lower the offsets to those that a processor has committed, if it reads their topic. Returns false
- * if they are not known. */
+/* If `reader` reads the topic of `offsets`, lower each offset to the one that `reader` has
+ * committed. Returns false if the committed offsets are unknown. */
 static bool lower_to_reader(const struct member *reader, rd_kafka_topic_partition_list_t *offsets)
 {
     const struct task_settings *settings = &reader->processor->settings;
@@ -251,7 +251,7 @@ static bool lower_to_reader(const struct member *reader, rd_kafka_topic_partitio
 void member_trim(struct member *member, const struct member *all)
 {
     const struct job_processor *processor = member->processor;
-    bool trims = member->workers[0] && !member->session.waiting_printed; /* one process does it */
+    bool trims = member->workers[0] && !member->session.waiting_printed; /* only task 0's owner */
     for (size_t i = 0; trims && !member->trim_refused && i < processor->settings.output_count;
          i++) {
         if (!settings_output_is_internal(&processor->settings, i))

@@ -13,11 +13,11 @@
 struct member {
     struct job_processor *processor;
     struct session session;
-    pthread_mutex_t *lock;   /* protects `workers` against threads that read them */
-    struct worker **workers; /* by the number of the task; NULL: it does not run here */
+    pthread_mutex_t *lock;   /* protects `workers`, which other threads read */
+    struct worker **workers; /* by task number; NULL: the task does not run in this process */
     bool joined;
-    bool failed; /* the reason is logged */
-    bool stuck;  /* a callback does not return, so the process must end without waiting */
+    bool failed; /* the processor has failed; the reason was logged */
+    bool stuck;  /* a plugin callback hangs, so the process must exit without waiting for it */
     int bad_layouts;
     bool trim_refused;
 };
@@ -27,12 +27,12 @@ int member_open(
     struct member *member, struct job_processor *processor, pthread_mutex_t *lock) MUST_CHECK;
 /* Join the group. The processor must have its layout. Returns an exit code. */
 int member_join(struct member *member) MUST_CHECK;
-/* Handle rebalances and errors, and watch the workers. */
+/* Handle rebalances and errors, and check whether a worker has failed or hangs. */
 void member_poll(struct member *member, int64_t passed_ms);
-/* Start the tasks again if a topic has got more partitions. */
+/* Restart the tasks if partitions were added to one of the processor's topics. */
 void member_check_layout(struct member *member);
-/* Delete the records of the processor's internal outputs that all readers have processed. `all` are
- * the members for the processors of the job. */
+/* Delete the records of the processor's internal outputs that all readers have processed. `all` is
+ * the array with the member of each processor of the job. */
 void member_trim(struct member *member, const struct member *all);
 /* Ask all workers to stop. */
 void member_stop(struct member *member);

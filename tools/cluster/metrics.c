@@ -12,7 +12,7 @@
 #include "tools/http/http.h"
 #include "tools/http/listen.h"
 
-enum { CLIENT_MS = 1000 }; /* one client is served at a time, so it must not be silent for long */
+enum { CLIENT_MS = 1000 }; /* a short timeout, because one client is served at a time */
 
 #define FIGURE(member) offsetof(struct worker_figures, member)
 static const struct figure_row {
@@ -109,7 +109,7 @@ static void *serve(void *context)
         struct pollfd client = { accept4(metrics->fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC),
             POLLIN };
         if (client.fd < 0) {
-            (void)poll(NULL, 0, WORKER_POLL_MS); /* there may be no descriptor */
+            (void)poll(NULL, 0, WORKER_POLL_MS); /* the process may be out of descriptors */
             continue;
         }
         http_init(http, client.fd);

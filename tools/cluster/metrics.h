@@ -15,7 +15,8 @@ struct job_metrics {
 
 /* Listen at the address of --metrics. Returns an exit code. */
 int job_metrics_listen(struct job_metrics *metrics, const struct job_options *options) MUST_CHECK;
-/* Begin to answer, on a thread. The members must have joined their groups. Returns an exit code. */
+/* Start a thread that answers requests. The members must have joined their groups. Returns an exit
+ * code. */
 int job_metrics_serve(
     struct job_metrics *metrics, const struct member *members, size_t count) MUST_CHECK;
 void job_metrics_close(struct job_metrics *metrics);

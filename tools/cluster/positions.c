@@ -15,7 +15,7 @@ struct search {
     struct out *value;
 };
 
-/* Keep the value of the last record of a chunk that is a saved task. */
+/* Copy the value of the last saved task in a chunk to search->value, and release the chunk. */
 static int keep_last(void *context, struct buffer *chunk, int64_t end)
 {
     const struct search *search = context;
@@ -38,8 +38,8 @@ static int keep_last(void *context, struct buffer *chunk, int64_t end)
              : 0;
 }
 
-/* Find the newest saved task. Markers and aborted records can follow it, so the search begins at
- * ever earlier offsets. `value` stays empty if there is none. */
+/* Read the newest saved task into `value`, which stays empty if there is none. Markers and aborted
+ * records can follow that record, so the search goes back from the end in growing steps. */
 static int read_saved(struct attempt *attempt, struct out *value)
 {
     struct feed feed = { attempt->processor->checkpoints, attempt->worker->index };
@@ -164,7 +164,7 @@ static int read_offsets(struct attempt *attempt, rd_kafka_topic_partition_list_t
     return offsets->cnt ? -ECANCELED : 0;
 }
 
-/* Let an input begin at a position, or at the nearest one that the partition has. */
+/* Set the position of an input. A position outside the partition is moved to its start or end. */
 static void set_position(struct attempt *attempt, size_t index, int64_t position)
 {
     struct feed *feed = &attempt->own.feeds[index];
@@ -181,7 +181,8 @@ static void set_position(struct attempt *attempt, size_t index, int64_t position
     task_seek(attempt->own.loop.task, index, feed->next_offset);
 }
 
-/* Set the positions. An offset that a tool has set for the group replaces the saved one. */
+/* Set the positions of all inputs. If a tool has set an offset for the group, that offset replaces
+ * the saved position, and *ret_moved is set. */
 static int set_positions(struct attempt *attempt, bool is_saved, bool *ret_moved)
 {
     rd_kafka_topic_partition_list_t *offsets = rd_kafka_topic_partition_list_new(0);
@@ -209,12 +210,12 @@ static int set_positions(struct attempt *attempt, bool is_saved, bool *ret_moved
 
 /* ---- the task -------------------------------------------------------------------------------- */
 
-/* Continue with the state and the times of the writers that were saved. */
+/* Apply the saved task: its checkpoint, and the watermarks of the writers of internal inputs. */
 static int apply_saved(struct attempt *attempt, struct saved_task *saved)
 {
     const struct task_settings *settings = &attempt->processor->settings;
     struct task_loop *loop = &attempt->own.loop;
-    saved->checkpoint.finished = false; /* it may come from a bounded run */
+    saved->checkpoint.finished = false; /* a bounded run may have saved it */
     saved->checkpoint.finish_at = TASK_NO_TIME;
     if (task_apply_checkpoint(loop->task, &saved->checkpoint))
         return attempt_fail(attempt, -EIO, "%s (on a cluster: delete the topic %s and the group)",

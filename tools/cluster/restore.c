@@ -57,7 +57,7 @@ static int restore_fetched(void *context, struct buffer *chunk, int64_t end)
     return restore_chunk(restoring, chunk, end);
 }
 
-/* Restore what the snapshot has. Returns the offset of the rest. */
+/* Restore the records in the local snapshot. Returns the offset from which to read the cluster. */
 static int64_t open_snapshot(struct restoring *restoring, const struct feed *feed)
 {
     struct attempt *attempt = restoring->attempt;
@@ -74,8 +74,7 @@ static int64_t open_snapshot(struct restoring *restoring, const struct feed *fee
     return offset;
 }
 
-/* Restore a store. If the saved task lacks it, it starts empty, at the end of its
- * changelog. */
+/* Restore a store. A store that is not in the saved task starts empty, at its changelog's end. */
 static int restore_store(struct restoring *restoring)
 {
     struct attempt *attempt = restoring->attempt;

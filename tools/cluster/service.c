@@ -24,10 +24,10 @@ struct service {
     struct job_metrics metrics;
     struct notify notify;
     struct interrupt interrupt;
-    int state_fd; /* has the lock of --state-dir; or -1 */
+    int state_fd; /* holds the lock on --state-dir; or -1 */
 };
 
-/* Create the directory of the snapshots, and keep other processes out of it. */
+/* Create the directory of the snapshots, and lock it against other processes. */
 static int lock_state(struct service *service, const struct job_options *options)
 {
     const char *path = options->state_dir;
@@ -41,7 +41,8 @@ static int lock_state(struct service *service, const struct job_options *options
     return EXIT_FAILED;
 }
 
-/* Each task has two clients, and each of them has connections and pipes for each broker. */
+/* Raise the limit of open files: each task has two clients, and each client has connections and
+ * pipes for every broker. */
 static void raise_file_limit(void)
 {
     struct rlimit limit;
@@ -85,7 +86,7 @@ static int run(struct service *service)
         bool maintains = now >= maintenance_ns;
         for (size_t i = 0; i < service->member_count; i++) {
             struct member *member = &service->members[i];
-            member_poll(member, TURN_MS); /* not the real time, which includes a SIGSTOP */
+            member_poll(member, TURN_MS); /* not elapsed time: a SIGSTOP is no hang */
             if (maintains && !member->failed) {
                 member_check_layout(member);
                 member_trim(member, service->members);

@@ -38,7 +38,7 @@ static uint64_t frame_hash(const uint8_t *head, struct bytes batches)
 static void close_file(struct snapshot *snapshot)
 {
     if (snapshot->fd >= 0)
-        (void)close(snapshot->fd); /* a lost write is found by its hash */
+        (void)close(snapshot->fd); /* the next read detects a lost write by the hash */
     snapshot->fd = -1;
 }
 
@@ -164,8 +164,9 @@ struct reading {
     struct out batches;
 };
 
-/* Read the frame at snapshot->file_bytes, and pass it on. Returns false if it is damaged, or does
- * not continue the copy. `left` is the size of the rest of the file. */
+/* Read the frame at snapshot->file_bytes, and pass its batches to reading->each. Returns false if
+ * the frame is damaged or does not continue the copy. `left` is the size of the rest of the
+ * file. */
 static bool read_frame(struct snapshot *snapshot, struct reading *reading, size_t left)
 {
     uint8_t head[HEAD_SIZE];
@@ -188,8 +189,8 @@ static bool read_frame(struct snapshot *snapshot, struct reading *reading, size_
     return true;
 }
 
-/* Read a file, and cut it after its last good frame. It stays open for further frames. Returns
- * whether it has a good frame. */
+/* Read a file, truncate it after its last valid frame, and leave it open for appending. Returns
+ * whether the file has a valid frame. */
 static bool read_file(struct snapshot *snapshot, struct reading *reading, int64_t first)
 {
     struct stat status;

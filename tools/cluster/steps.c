@@ -2,7 +2,8 @@
  * The loop of an attempt: passes records to the task, runs its steps, and commits. See worker.h.
  *
  * A transaction stays open for commit.interval.ms while there is work, which includes records that
- * are still being fetched. If there is none, it is committed at once, but at most one in this time.
+ * are still being fetched. Without work, the transaction is committed at once, but there is at most
+ * one commit per interval.
  */
 #include <errno.h>
 
@@ -11,7 +12,7 @@
 
 enum {
     COMMIT_MS = 100,       /* unless commit.interval.ms is set; as in Kafka Streams */
-    INPUT_BYTES = 4 << 20, /* the chunks of all inputs */
+    INPUT_BYTES = 4 << 20, /* limit for the chunks of all inputs together */
     INPUT_BYTES_MAX = 1 << 20,
 };
 
@@ -56,7 +57,8 @@ static int start_feeds(struct attempt *attempt, struct fed_task *fed)
 }
 
 /* After a connection has failed, find out whether the cluster answers. While it does not, the
- * inputs count as having records: an outage must not look like a silence, which closes windows. */
+ * inputs count as having unread records. Otherwise they would look idle, and windows would
+ * close. */
 static void check_cluster(struct attempt *attempt)
 {
     struct session *session = &attempt->consumer;
@@ -78,8 +80,8 @@ static void check_cluster(struct attempt *attempt)
 
 /* ---- steps ----------------------------------------------------------------------------------- */
 
-/* Update the time of the task. Returns when it changes next. The clock of the activity stops while
- * records can have arrived unnoticed, as during a slow commit: that time is no silence. */
+/* Update the time of the task, and return when it changes next. The clock that measures idleness
+ * stops while records may have arrived unnoticed, as during a slow commit. */
 static int64_t update_time(struct attempt *attempt, int64_t now)
 {
     struct task_loop *loop = &attempt->own.loop;
@@ -106,7 +108,8 @@ static int run_step(struct attempt *attempt, struct task_loop *loop)
     return 0;
 }
 
-/* Apply the changes of the global tables. *ret_ready: they have all that they had at the start. */
+/* Apply new records to the global tables. *ret_ready is set if the tables are read up to the end
+ * offsets that their topics had at the start. */
 static int update_globals(struct attempt *attempt, bool *ret_ready)
 {
     struct task_loop *loop = &attempt->globals.loop;
@@ -155,7 +158,8 @@ static int commit(struct attempt *attempt, int64_t now)
 {
     struct writer_statement statement;
     int r = 0;
-    /* A conversion is one transaction, because compaction could remove old rows after a commit. */
+    /* Converting a store takes one transaction: after a commit, compaction could remove old
+     * rows. */
     if (task_is_converting(attempt->own.loop.task))
         return 0;
     if (find_statement(attempt, &statement)) {
@@ -184,7 +188,8 @@ static int64_t commit_time(const struct attempt *attempt, bool works)
         ms ? ms : COMMIT_MS);
 }
 
-/* Do what is due. *ret_wait_ns is the time until which there is nothing more to do. */
+/* Fetch, commit and run a step, as far as each is due. *ret_wait_ns is the time until which the
+ * caller may sleep. */
 static int take_turn(struct attempt *attempt, int64_t *ret_wait_ns)
 {
     bool ready;

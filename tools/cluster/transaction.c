@@ -43,7 +43,7 @@ static int send_batch(struct attempt *attempt, const struct sealed_batch *sealed
 {
     const struct task_settings *settings = &attempt->processor->settings;
     struct bytes bytes = bytes_of(attempt->own.loop.result->sealed.data + sealed->at, sealed->len);
-    size_t store = sealed->target - settings->output_count; /* of an output: very large */
+    size_t store = sealed->target - settings->output_count; /* wraps around for an output */
     bool is_changelog = store < settings->store_count;
     struct batch_view batch;
     CHECK(batch_parse(bytes, &batch) == BATCH_OK);

@@ -1,4 +1,4 @@
-/* The thread of a task, which makes one attempt after the other. See worker.h. */
+/* The thread of a task, which runs attempts until it stops or fails for good. See worker.h. */
 #include "tools/cluster/worker.h"
 
 #include <errno.h>
@@ -10,8 +10,8 @@
 #include "protocol/base/thread.h"
 
 enum {
-    /* The pause before the next attempt. A process that was fenced learns meanwhile that it has
-     * lost the task, and does not fence the new owner in turn. */
+    /* The pause before the next attempt. During it, a fenced process learns that it has lost the
+     * task, so that it does not fence the new owner in turn. */
     PAUSE_MS = 1000,
     PAUSE_MAX_MS = 8000,
     CREATE_MS_MIN = 60000,
@@ -100,7 +100,7 @@ void worker_ask_to_stop(struct worker *worker)
 {
     if (!atomic_load(&worker->stop_ns))
         atomic_store(&worker->stop_ns, job_now_ns());
-    (void)eventfd_write(worker->wake_fd, 1); /* fails only if the worker is woken already */
+    (void)eventfd_write(worker->wake_fd, 1); /* fails only if a wake-up is pending */
 }
 
 bool worker_join(struct worker *worker, int timeout_ms)

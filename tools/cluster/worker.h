@@ -3,10 +3,11 @@
  *
  *     feeds ─▶ task ─▶ outputs, changelogs, saved task, offsets of the group: one transaction
  *
- * Each task has a transactional id, NAME-N. An *attempt* takes over this id first, which ends the
- * transaction of any earlier owner and fences it. Only then it reads the saved task and the state.
- * So the results are exact even if two processes both believe that they own the task; the consumer
- * group (member.h) only distributes the work.
+ * Each task has a transactional id, NAME-N. An *attempt* is one run of the task, until an error or
+ * a stop. It first takes over the id, which ends the transaction of any earlier owner and fences
+ * that owner. Only then does it read the saved task and the state. So the results are exact even if
+ * two processes both believe that they own the task; the consumer group (member.h) only distributes
+ * the work.
  *
  * A transaction has the write batches of several steps. If it fails, the memory of the task is
  * ahead of the cluster. So the attempt ends, and the next one starts from the last commit.
@@ -34,7 +35,7 @@ enum {
     WORKER_WARN_MS = 30000,
     /* The limits of the fetched records of each partition. */
     WORKER_QUEUE_RECORDS = 100000,
-    WORKER_QUEUES_BYTES = 64 << 20, /* for all of them */
+    WORKER_QUEUES_BYTES = 64 << 20, /* for all partitions together */
     WORKER_QUEUE_BYTES_MIN = 2 << 20,
     WORKER_QUEUE_BYTES_MAX = 16 << 20,
 };
@@ -44,7 +45,7 @@ enum worker_state { WORKER_RESTORING, WORKER_RUNNING, WORKER_RESTARTING, WORKER_
 /* What other threads can see of a worker. */
 struct worker_figures {
     enum worker_state state;
-    int64_t lag; /* offsets after the committed positions */
+    int64_t lag; /* number of offsets after the committed positions */
     struct task_counters counters;
     uint64_t commits, restarts;
     uint64_t restored_local_bytes, restored_cluster_bytes;
@@ -55,9 +56,9 @@ struct worker {
     int32_t index;
     pthread_t thread;
     int wake_fd;
-    atomic_int_fast64_t stop_ns; /* when it was asked to stop; 0: it was not */
+    atomic_int_fast64_t stop_ns; /* when the worker was asked to stop; 0: not yet */
     struct task_stage stage;
-    bool old_cluster; /* a broker is too old for the task's own producer */
+    bool old_cluster; /* a broker is too old for own_producer.c */
     pthread_mutex_t lock;
     struct worker_figures figures; /* protected by `lock` */
     char reason[JOB_ERROR_SIZE];   /* other threads read it only in WORKER_FAILED */
@@ -66,12 +67,12 @@ struct worker {
     int64_t unchanged_ms;
 };
 
-/* Start a worker. Returns NULL if there is no thread or descriptor for it. */
+/* Start a worker. Returns NULL if its thread or its eventfd cannot be created. */
 struct worker *worker_start(const struct job_processor *processor, int32_t index);
 /* Let a worker commit what it has done, and end. */
 void worker_ask_to_stop(struct worker *worker);
-/* Wait for the end of a worker that was asked to stop. Returns true if it has ended; then it is
- * freed. */
+/* Wait up to `timeout_ms` for a worker that was asked to stop. If it has ended, frees the worker
+ * and returns true. */
 bool worker_join(struct worker *worker, int timeout_ms) MUST_CHECK;
 struct worker_figures worker_figures(struct worker *worker);
 /* Return the name of a callback that has made no progress for record.timeout.ms, or NULL. Call it
@@ -90,7 +91,7 @@ struct attempt_changelog {
     struct snapshot snapshot;
     struct out batches; /* of the open transaction, for the snapshot */
     int64_t sent;       /* records of the open transaction */
-    int64_t first, end; /* their offsets, as acknowledged; first -1: there is none yet */
+    int64_t first, end; /* the range of acknowledged offsets; `first` is -1 if it is empty */
     int64_t trimmed;    /* the cluster has no records before this offset */
     bool is_new;        /* the saved task lacks the store */
 };
@@ -99,28 +100,28 @@ struct attempt {
     struct worker *worker;
     const struct job_processor *processor;
     struct session consumer;
-    const struct producer_ops *producer_table; /* it uses one of the next two members */
+    const struct producer_ops *producer_table; /* uses one of the next two members */
     struct session producer;
     struct own_producer *own_producer;
     struct feeds feeds;
     size_t queue_bytes;
     struct fed_task own, globals;         /* globals.loop.task NULL: there are no global tables */
-    int64_t activity_ns;                  /* the clock for activity.h: see update_time */
+    int64_t activity_ns;                  /* the clock that measures idleness: see update_time */
     struct attempt_changelog *changelogs; /* in the order of the stores */
-    rd_kafka_topic_t **targets;           /* then the topic of the saved task */
-    struct out checkpoint;                /* of the last write batch */
+    rd_kafka_topic_t **targets;           /* the target topics, followed by NAME.checkpoints */
+    struct out checkpoint;                /* the checkpoint of the last write batch */
     bool in_transaction;
     int64_t began_ns, committed_ns, trimmed_ns;
-    rd_kafka_resp_err_t delivery_error; /* the first one that is permanent */
+    rd_kafka_resp_err_t delivery_error; /* the first permanent error */
     const char *delivery_topic;
-    struct writer_statement stated; /* task_count 0: there was none */
-    bool unreachable;               /* the cluster has not answered the last question */
+    struct writer_statement stated; /* the last watermark message; task_count 0: none yet */
+    bool unreachable;               /* the cluster has not answered the last check */
 };
 
 /* attempt_log.c: set the reason, and return `status`. */
 int attempt_fail(struct attempt *attempt, int status, const char *format, ...) PRINTF_LIKE(3, 4);
-/* Log a warning in each WORKER_WARN_MS in which a request fails again and again. *next_ns is 0 at
- * its first failure. */
+/* Log a warning every WORKER_WARN_MS while a request keeps failing. *next_ns must be 0 at the first
+ * failure. */
 void attempt_log_wait(
     const struct attempt *attempt, int64_t *next_ns, const char *what, const char *why);
 
@@ -131,22 +132,23 @@ static inline bool attempt_must_stop(const struct attempt *attempt)
 {
     return atomic_load(&attempt->worker->stop_ns) != 0;
 }
-/* Return whether a worker that must stop has no time left. */
+/* Return whether the worker must end now. After it was asked to stop, it gets WORKER_STOP_MS to
+ * finish an open transaction, and no time if none is open. */
 bool attempt_is_overdue(const struct attempt *attempt);
 /* Return the transactional id of the task. The caller frees it. */
 char *attempt_transactional_id(const struct attempt *attempt);
 /* Wait until records arrive, the worker must stop, or `until_ns`; at most WORKER_POLL_MS. */
 void attempt_wait(struct attempt *attempt, int64_t until_ns);
-/* Ask for the offsets of the first record, and after the last committed one. */
+/* Get the first offset of a partition, and the offset after its last committed record. */
 int attempt_range(struct attempt *attempt, const char *topic, int32_t partition, int64_t *ret_low,
     int64_t *ret_high) MUST_CHECK;
 /* Start a feed, and read from it: see feed.h. */
 int attempt_start_feed(struct attempt *attempt, struct feed *feed) MUST_CHECK;
 int attempt_read(
     struct attempt *attempt, struct feed *feed, struct buffer **ret, int64_t *ret_end) MUST_CHECK;
-/* Create the task of the attempt, or with TASK_GLOBAL the one for its global tables. */
+/* Create task number `index` in `fed`. TASK_GLOBAL creates the task for the global tables. */
 void attempt_create_task(struct attempt *attempt, struct fed_task *fed, int32_t index);
-/* Run a job of a task, and log its lines. A TASK_RETRY is no failure. */
+/* Run a job of a task, and print the log lines of the job. TASK_RETRY counts as success. */
 int attempt_run_task(struct attempt *attempt, struct task_loop *loop, enum task_job job) MUST_CHECK;
 /* Connect, fence the last owner, and restore the task. Call attempt_close in any case. */
 int attempt_open(struct attempt *attempt, struct worker *worker) MUST_CHECK;
@@ -158,7 +160,7 @@ int positions_load(struct attempt *attempt) MUST_CHECK;
 void positions_save(
     struct attempt *attempt, struct out *to, rd_kafka_topic_partition_list_t *offsets);
 
-/* restore.c: read a partition from feed->next_offset to feed->end_offset. `each` takes chunks. */
+/* restore.c: read from feed->next_offset to feed->end_offset, and pass each chunk to `each`. */
 int restore_read(struct attempt *attempt, struct feed *feed,
     int (*each)(void *context, struct buffer *chunk, int64_t end), void *context) MUST_CHECK;
 /* Restore all stores, from their snapshots and their changelogs. */
@@ -169,16 +171,17 @@ int steps_run(struct attempt *attempt) MUST_CHECK;
 
 enum { PRODUCER_BATCH_BYTES_MAX = 1000000 };
 
-/* A transactional producer: own_producer.c, or library_producer.c where that can't be used. */
+/* A transactional producer: own_producer.c or, if that can't be used, library_producer.c. */
 struct producer_ops {
-    /* Take over the transactional id. `disconnect` follows in any case, and tries to abort. */
+    /* Take over the transactional id. Even if this fails, `disconnect` is called later; it tries to
+     * abort an open transaction. */
     int (*connect)(struct attempt *attempt);
     void (*disconnect)(struct attempt *attempt);
     int (*begin)(struct attempt *attempt); /* may be NULL */
     /* Queue a record for a target (see job_target_name). `changelog` may be NULL. */
     int (*send)(struct attempt *attempt, size_t target, int32_t partition,
         const struct record_view *record, struct attempt_changelog *changelog);
-    /* The same for all records of a batch that the task has built; may be NULL. */
+    /* Queue all records of a batch that the task has built. This member may be NULL. */
     int (*send_batch)(struct attempt *attempt, size_t target, int32_t partition,
         const struct batch_view *batch, struct attempt_changelog *changelog);
     /* Commit the records, and offsets of the group. The request names no generation of the group,
@@ -194,7 +197,7 @@ void transaction_disconnect(struct attempt *attempt);
 int transaction_begin(struct attempt *attempt) MUST_CHECK;
 /* Send the sealed write batch of the task. */
 int transaction_add_write_batch(struct attempt *attempt) MUST_CHECK;
-/* Send a statement to all partitions of the internal outputs. */
+/* Send a watermark message to all partitions of the internal outputs. */
 int transaction_add_statement(
     struct attempt *attempt, const struct writer_statement *statement) MUST_CHECK;
 int transaction_commit(struct attempt *attempt) MUST_CHECK;
