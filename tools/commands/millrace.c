@@ -2,9 +2,9 @@
  * millrace.c - the program `millrace`: passes each command to the part that implements it.
  *
  * `topics`, `produce`, `consume`, `groups`, `cluster`, `console`, `mirror` and `sql` are in a
- * second program, millrace-client, so that the broker never loads librdkafka. This program executes
- * it with the same arguments. It must be in the same directory or, if Millrace is installed, in
- * ../libexec/millrace.
+ * second program, millrace-client, so that the broker never loads librdkafka. `millrace` executes
+ * millrace-client with the same arguments. Both must be in the same directory; if Millrace is
+ * installed, millrace-client can be in ../libexec/millrace.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -94,7 +94,7 @@ static const struct command groups[] = {
     { .name = NULL },
 };
 
-/* Run a command of one of the groups: argv[1] is its name. */
+/* Run a subcommand of the entry of `groups` that argv[1] names. */
 static int run_group(int argc, char **argv)
 {
     static const struct command root = { .synopsis = "COMMAND", .commands = groups };
@@ -102,7 +102,7 @@ static int run_group(int argc, char **argv)
     return command_main(&root, "millrace", argc, argv);
 }
 
-/* Run the command of a table that has only this one. */
+/* Run a command without subcommands, which is the only entry of `commands`. */
 static int run_single(const struct command *commands, int argc, char **argv)
 {
     const struct command root = { .synopsis = "COMMAND", .commands = commands };

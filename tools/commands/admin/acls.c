@@ -146,7 +146,7 @@ static int list_run(struct settings *common)
 
 /* ---- add and remove ---- */
 
-/* The members of the rules that the options describe, besides principal, permission and host. */
+/* The fields of a rule other than principal, permission and host. */
 struct resource {
     const char *type, *name, *operation;
 };
@@ -155,7 +155,7 @@ struct resource {
 struct builder {
     const struct acl_settings *settings;
     json_t *rules;
-    bool removes; /* options that are not given select all rules */
+    bool removes; /* rules are removed, so an option that is not given matches all rules */
 };
 
 static void set_text(json_t *rule, const char *key, const char *text)
@@ -200,8 +200,8 @@ static void add_for_principals(struct builder *builder, const struct resource *r
         add_for_hosts(builder, resource, NULL, NULL, &(struct texts){ 0 });
 }
 
-/* Add rules for the operations of the options. `produces` and `consumes` are those of a producer
- * and of a consumer, with a NULL at the end. */
+/* Add rules for the operations that the options select. `produces` and `consumes` list the
+ * operations for --producer and --consumer, and end with NULL. */
 static void add_operations(struct builder *builder, const char *type, const char *name,
     const char *const *produces, const char *const *consumes)
 {

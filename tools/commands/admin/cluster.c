@@ -1,8 +1,8 @@
 /*
  * cluster.c - `millrace cluster`: shows brokers, versions and the state of the partitions.
  *
- * The control socket of this machine may belong to a broker of another cluster than
- * --bootstrap-server names. So its status is shown only if it has the same cluster id.
+ * The broker at this machine's control socket may not be part of the cluster at --bootstrap-server.
+ * So that broker's status is shown only if the cluster ids are equal.
  */
 #include "tools/commands/admin/cluster.h"
 
@@ -102,8 +102,8 @@ static int find_level(struct session *session, const struct rd_kafka_metadata *m
     return level;
 }
 
-/* Get the status of the Millrace broker at the control socket. If there is none, this is an error
- * only with --socket. */
+/* Get the status of the Millrace broker at the control socket. A missing broker is an error only if
+ * --socket is given. */
 static int find_status(const struct cluster_settings *settings, struct cluster_state *state)
 {
     char *path = control_socket_path(settings->socket);

@@ -258,7 +258,7 @@ static void restore_said(void *context, enum log_level level, const char *line)
     command_error(context, "%s", line);
 }
 
-/* Let root continue as the owner of the data directory, so that the broker can use the files. */
+/* If the user is root, switch to the owner of `dir`, so that the broker can use the files. */
 static int become_owner(const struct settings *settings, const char *dir)
 {
     struct stat info;

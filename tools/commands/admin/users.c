@@ -2,8 +2,8 @@
  * users.c - `millrace users`: lists, creates and deletes the users that log in with SCRAM.
  *
  * The commands use the broker's control socket, so they also work before any user exists. The
- * salted password is computed here; the broker never gets the password itself. A password is no
- * argument or option, because other users of the machine can see the arguments of a program.
+ * salted password is computed here; the broker never gets the password itself. A password cannot be
+ * given on the command line, because other users of the machine can see the arguments of a program.
  */
 #include "tools/commands/admin/users.h"
 
@@ -92,8 +92,8 @@ static int list_run(struct settings *common)
 
 /* ---- create ---- */
 
-/* Read the first line into `to`, without its end. Returns false if there is none, or if it is too
- * long. */
+/* Read the first line into `to`, without the line end. Returns false if the line is empty, is too
+ * long or contains a NUL. */
 static bool read_line(int fd, char to[PASSWORD_SIZE])
 {
     size_t len = 0;
@@ -108,7 +108,7 @@ static bool read_line(int fd, char to[PASSWORD_SIZE])
     return strlen(to) == len && len > 0;
 }
 
-/* Ask for a line on the terminal, which does not show it. */
+/* Ask for a line on the terminal, with echo turned off. */
 static bool ask_line(int terminal, const char *question, char to[PASSWORD_SIZE])
 {
     struct termios before, silent;

@@ -16,7 +16,7 @@ void consume_add_topics(struct consume *consume)
             consume->topics[consume->topic_count++].name = names->items[i];
 }
 
-/* Consecutive messages are mostly of one topic, so the search begins there. */
+/* The search begins at the last topic found, because consecutive messages mostly share a topic. */
 struct consume_topic *consume_find_topic(struct consume *consume, const char *name)
 {
     for (size_t i = 0; i < consume->topic_count; i++) {

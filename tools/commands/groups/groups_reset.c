@@ -66,7 +66,8 @@ static int refuse_members(const struct reset *reset)
     return EXIT_FAILED;
 }
 
-/* Add the partitions that the arguments name or, without any, those with a committed offset. */
+/* Add the partitions that the arguments name. If they name none, add all partitions that have a
+ * committed offset. */
 static int add_targets(struct reset *reset)
 {
     const struct texts *arguments = &reset->settings->common.settings.arguments;

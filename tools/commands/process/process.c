@@ -59,7 +59,8 @@ static void cell_of_number(struct table *table, const json_t *object, const char
         table_cell(table, "-");
 }
 
-/* Return whether a processor was loaded under another name than its own, with its module. */
+/* Return whether any processor has an "instance", the name under which its module was loaded, that
+ * differs from the processor's name. */
 static bool any_has_instance(const json_t *processors)
 {
     bool any = false;

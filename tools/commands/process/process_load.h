@@ -11,7 +11,7 @@ struct load_settings {
     bool replace, trusted;
     /* used by `process run` only */
     bool until_end, keep_state;
-    bool no_state; /* refuse the load if there is state that it would continue from */
+    bool no_state; /* refuse to load a processor that has saved state */
     const char *bootstrap, *command_config, *profile, *state_dir, *metrics;
     struct texts properties;
 };

@@ -3,7 +3,7 @@
  * processor.
  *
  * The broker returns the rows in many responses and in no order. So this command collects and sorts
- * them. With --limit, it keeps only the first rows, and asks no more for keys after them.
+ * them. With --limit, it keeps only the first rows, and stops requesting the keys after those rows.
  */
 #include "tools/commands/process/process_query.h"
 
@@ -18,7 +18,7 @@
 #include "tools/cli/when.h"
 #include "tools/commands/process/state_rows.h"
 
-enum { ROWS_SPARE = 10000 }; /* with --limit: sort when there are so many more rows */
+enum { ROWS_SPARE = 10000 }; /* with --limit: sort and cut at this many extra rows */
 
 #define FIELD(member) offsetof(struct process_query_settings, member)
 const struct option process_query_options[] = {

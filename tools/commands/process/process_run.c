@@ -22,7 +22,7 @@
 enum {
     POLL_FIRST_MS = 20, /* a short run ends soon; each wait is longer, up to POLL_MAX_MS */
     POLL_MAX_MS = 500,
-    ABSENT_MAX_MS = 60000, /* how long the broker can be away for a restart */
+    ABSENT_MAX_MS = 60000, /* how long to wait for a broker that restarts */
 };
 
 #define FIELD(member) offsetof(struct load_settings, member)
@@ -59,10 +59,10 @@ struct run {
     char *name; /* the name under which the broker has loaded the processors */
     struct interrupt interrupt;
     int absent_ms; /* how long the broker has not answered */
-    bool shows;    /* the progress is on the terminal */
+    bool shows;    /* the progress line is on the terminal */
     /* sums of all processors of the run, from the last response */
     json_int_t records, emitted, dead, lag;
-    struct out dead_topics; /* their names */
+    struct out dead_topics; /* names of the dead-letter topics that got records */
 };
 
 enum run_state { RUNS, FINISHED, FAILED };
@@ -159,8 +159,8 @@ static int begin_run(struct run *run)
     return EXIT_DONE;
 }
 
-/* Ask the broker for the state of the run. Returns an exit code; 0 also while the broker is away.
- */
+/* Ask the broker for the state of the run. Returns an exit code. An unreachable broker is an error
+ * only after ABSENT_MAX_MS. */
 static int poll_state(struct run *run, int waited_ms, enum run_state *ret)
 {
     char *socket = control_socket_path(run->settings->process.socket);

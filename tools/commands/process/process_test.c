@@ -33,7 +33,7 @@
 
 enum {
     ERROR_TEXT_SIZE = 1024,
-    LINE_BITS = 40, /* the tag of a record is the index of its file, followed by its line */
+    LINE_BITS = 40, /* a record's tag: its line number in these low bits, its file's index above */
     OUTPUT_SIZE = 64 << 10,
 };
 static const size_t line_max = (size_t)1 << 30;
@@ -98,7 +98,7 @@ static void flush_output(struct test *test)
     test->out.len = 0;
 }
 
-/* Decode the headers of a record. Their names get a NUL. */
+/* Decode the headers of a record, and copy their names as NUL-terminated strings. */
 static void decode_headers(struct test *test, const struct record_view *view, struct record *record)
 {
     struct bytes left = view->headers;
@@ -356,7 +356,8 @@ static int run_driver(struct test *test)
     return EXIT_FAILED;
 }
 
-/* Print where the plugin is when a signal ends the process, and all records that it has written. */
+/* When a signal ends the process, print the buffered output, and the plugin callback that was
+ * running. */
 static void report_signal(void *context, int signal)
 {
     const struct test *test = context;

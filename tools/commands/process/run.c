@@ -89,7 +89,7 @@ static int connect_producer(struct run *run)
     const struct common *common = &run->settings->common;
     rd_kafka_conf_t *conf = session_conf(&run->producer, common);
 
-    run->producer.no_warnings = true; /* the session that read the inputs has printed them */
+    run->producer.no_warnings = true; /* the session for the inputs has printed the warnings */
     int code = session_set(common, conf, "transactional.id", run->id);
     if (!code)
         code = session_preset(&run->producer, conf, "partitioner", "murmur2_random");
@@ -122,8 +122,8 @@ static int open_producer(struct run *run)
 }
 
 /* Wait until consumers can read the outputs. Kafka confirms a commit before it has written the
- * markers that end the transaction. Another producer with the same transactional id can begin only
- * after that. The outputs are committed already, so errors are ignored. */
+ * transaction markers. A new producer with the same transactional id can initialize only after
+ * that, so this function starts one. The outputs are committed already, so errors are ignored. */
 static void wait_until_visible(struct run *run)
 {
     if (!run->outputs.count)

@@ -1,7 +1,7 @@
 /*
  * run.h - `millrace process run FILE.so --until-end -b HOST:PORT`: processes the topics of any
  * Kafka cluster. The processors run in this process (processors/driver), and their input and output
- * are in memory. Without --until-end, the command is cluster/service.h.
+ * are in memory. Without --until-end, the command is implemented by cluster/service.h.
  */
 #ifndef TOOLS_COMMANDS_PROCESS_RUN_H
 #define TOOLS_COMMANDS_PROCESS_RUN_H
@@ -13,8 +13,8 @@ extern const struct command run_command;
 
 /* ---- run_input.c ----------------------------------------------------------------------------- */
 
-/* Read the input topics of the driver from their start to their present end, only committed
- * records, and add them to it. Also sets the numbers of their partitions. Returns an exit code. */
+/* Read the committed records of the driver's input topics, from their start to their present end,
+ * and add them to the driver. Also sets the topics' partition counts. Returns an exit code. */
 int run_read_inputs(const struct common *common, struct driver *driver) MUST_CHECK;
 
 /* ---- run_output.c ---------------------------------------------------------------------------- */
@@ -28,7 +28,7 @@ struct run_outputs {
         int64_t timestamp;
         size_t at; /* position of the encoded headers in `bytes`; key and value follow */
         uint32_t header_size, key_size, value_size;
-        bool no_key, no_value; /* they are null */
+        bool no_key, no_value; /* the key or the value is null */
     } * records;
     size_t count, capacity;
     struct out bytes;

@@ -78,7 +78,7 @@ static char *member_text(const json_t *row, const char *member)
     return mem_strdup(json_is_string(value) ? json_string_value(value) : "");
 }
 
-/* Choose the columns that the first row has. Returns their number. */
+/* Choose the columns that `row`, the first row, has. Returns the number of columns. */
 static size_t choose_columns(const json_t *row, bool with_key, const struct column **ret)
 {
     size_t count = 0;
@@ -91,7 +91,7 @@ static size_t choose_columns(const json_t *row, bool with_key, const struct colu
     return count;
 }
 
-/* Print a value that is no part of a table. A program gets it unchanged. */
+/* Print a single value without a table. Unless stdout is a terminal, the bytes are not filtered. */
 static void print_alone(const char *text)
 {
     if (isatty(STDOUT_FILENO))

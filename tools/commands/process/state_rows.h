@@ -14,7 +14,7 @@
 
 struct state_list_row {
     json_t *row;
-    uint8_t *key; /* its bytes; NULL: null */
+    uint8_t *key; /* the decoded key; NULL for a null key */
     size_t key_len;
 };
 

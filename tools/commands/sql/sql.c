@@ -93,7 +93,7 @@ static int execute_one(struct sql_backend *backend, struct bytes text, bool shel
     int code = backend->execute(backend, text, &printer, ret_end);
     if (backend->workbook && workbook_error(backend->workbook))
         code = EXIT_FAILED;
-    if (code == EXIT_INTERRUPTED && terminal_status() < 0) /* the output has ended the query */
+    if (code == EXIT_INTERRUPTED && terminal_status() < 0) /* an output error ended the query */
         code = terminal_status() == -EPIPE ? EXIT_DONE : EXIT_FAILED;
     if (shell && !code && printer.column_count)
         terminal_print("(%llu row%s, %.3f s)\n", (unsigned long long)printer.rows,
@@ -120,7 +120,7 @@ int sql_execute_all(struct sql_backend *backend, struct bytes text, bool shell)
 
 /* ---- the command ----------------------------------------------------------------------------- */
 
-/* Read a whole file. Returns an exit code, after printing an error. */
+/* Read a whole file. Prints any error, and returns an exit code. */
 static int read_file(const struct sql_settings *settings, const char *path, struct out *ret)
 {
     FILE *file = strcmp(path, "-") == 0 ? stdin : fopen(path, "re");
@@ -163,8 +163,8 @@ static void write_workbook(void *context, struct bytes data)
     (void)terminal_data(data); /* command_main reports an error */
 }
 
-/* End the workbook after the statements, and return the exit code. After an error the file stays
- * invalid, because its rows are incomplete. Ctrl-C is the usual end of a continuous query. */
+/* Finish and free the workbook, and return the exit code. After an error the file is left invalid,
+ * because rows are missing. Ctrl-C is no error: it is the usual end of a continuous query. */
 static int close_workbook(const struct settings *base, struct workbook *book, int code)
 {
     if (code == EXIT_DONE || code == EXIT_INTERRUPTED)

@@ -17,7 +17,7 @@
 #include "tools/kafka/session.h"
 
 struct sql_settings {
-    struct common common; /* of a Kafka client; `json` is the format */
+    struct common common; /* options of a Kafka client; `json` selects the output format */
     const char *socket, *file;
     bool csv, xlsx;
     int64_t memory_mb;
@@ -52,9 +52,9 @@ struct sql_printer {
 void sql_print_columns(struct sql_printer *printer, struct bytes columns);
 /* Print rows, a JSON array of arrays. Returns false if the output can take no more. */
 bool sql_print_rows(struct sql_printer *printer, struct bytes rows);
-/* Print the message of a statement without rows; only for people. */
+/* Print the message of a statement that has no rows, unless the output is for a program. */
 void sql_print_message(const struct sql_printer *printer, const char *message);
-/* Print what is kept to align the columns. */
+/* Print the rows that were buffered in order to align the columns. */
 void sql_print_flush(struct sql_printer *printer);
 void sql_print_done(struct sql_printer *printer);
 
@@ -65,8 +65,8 @@ struct sql_backend {
     struct interrupt *interrupt;
     struct workbook *workbook; /* with --xlsx */
     bool quiet;                /* print no errors */
-    /* Execute the first statement of a text, and print its rows. *ret_end: where the next one
-     * begins. Returns an exit code, after printing the error. */
+    /* Execute the first statement of `text`, and print its rows. *ret_end is the position of the
+     * next statement. Prints any error, and returns an exit code. */
     int (*execute)(struct sql_backend *backend, struct bytes text, struct sql_printer *printer,
         size_t *ret_end);
     void (*close)(struct sql_backend *backend);
@@ -81,7 +81,7 @@ void sql_complain(const struct sql_backend *backend, const char *format, ...) PR
 /* Print an error, with its place in the text of the statement. */
 void sql_complain_error(
     const struct sql_backend *backend, const struct sql_error *error, struct bytes text);
-/* Print how many records did not fit. */
+/* Print how many records were skipped because they did not fit the columns, and why. */
 void sql_complain_skipped(const struct sql_backend *backend, uint64_t skipped, const char *reason);
 /* Execute all statements of a text. */
 int sql_execute_all(struct sql_backend *backend, struct bytes text, bool shell);

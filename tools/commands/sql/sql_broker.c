@@ -45,7 +45,7 @@ static uint64_t number_of(struct bytes value)
     return value.data ? strtoull((const char *)value.data, NULL, 10) : 0;
 }
 
-/* Return the text of a string; "" for another value. */
+/* Return the text of a JSON string in new memory, or "" if the value is not a string. */
 static char *text_of(struct bytes value)
 {
     struct json_string string;

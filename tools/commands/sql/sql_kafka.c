@@ -16,7 +16,7 @@ struct stream {
     rd_kafka_topic_t *topic;
     int32_t partition;
     rd_kafka_queue_t *queue;
-    int64_t next; /* offset; -1: it is stopped */
+    int64_t next; /* the next offset to read; -1: the stream is stopped */
 };
 
 /* ---- the session ----------------------------------------------------------------------------- */
@@ -143,7 +143,8 @@ static int list(void *context, struct bytes name, struct out *ret)
 
 /* ---- records --------------------------------------------------------------------------------- */
 
-/* Return the stream of a partition, which begins at `offset`; or NULL after printing an error. */
+/* Return the stream of a partition, positioned at `offset`. Returns NULL after printing an
+ * error. */
 static struct stream *get_stream(
     struct sql_kafka *kafka, struct bytes topic, int32_t partition, int64_t offset)
 {

@@ -15,10 +15,10 @@ struct sql_kafka {
     size_t count, capacity;
 };
 
-/* Connect. Returns an exit code, after printing an error. */
+/* Connect to the cluster. Prints any error, and returns an exit code. */
 int sql_kafka_open(struct sql_kafka *kafka, const struct common *common) MUST_CHECK;
 void sql_kafka_close(struct sql_kafka *kafka);
-/* Stop to read the partitions of the last query. */
+/* Stop reading the partitions of the last query. */
 void sql_kafka_rest(struct sql_kafka *kafka);
 /* Return whether the cluster has the topic. */
 bool sql_kafka_has(struct sql_kafka *kafka, struct bytes topic);

@@ -121,7 +121,7 @@ static void *run_query(void *context)
     return NULL;
 }
 
-/* Run a query on a thread of its own, so that this one can wait for Ctrl-C. */
+/* Run a query on a new thread, so that the calling thread can wait for Ctrl-C. */
 static int run_select(
     struct local_backend *local, struct sql_execution *execution, struct sql_printer *printer)
 {

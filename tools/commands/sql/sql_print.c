@@ -7,7 +7,7 @@
 #include "tools/cli/table.h"
 #include "tools/commands/sql/sql.h"
 
-enum { TABLE_CELLS_MAX = 50000 }; /* that are kept to align the columns */
+enum { TABLE_CELLS_MAX = 50000 }; /* cells that are buffered to align the columns */
 
 /* Return the text of a JSON value; NULL for null. */
 static char *value_text(struct bytes value)

@@ -1,8 +1,8 @@
 /*
  * sql_shell.c - asks for statements, and executes each of them. See sql.h.
  *
- * libedit edits the line. Its callback interface returns after each key, so that Ctrl-C can come
- * through the same struct interrupt as for a running query: it clears the statement.
+ * libedit edits the line. Its callback interface returns after each key, so Ctrl-C can arrive
+ * through the same struct interrupt as during a query. At the prompt, Ctrl-C clears the statement.
  */
 #include <editline/readline.h>
 #include <errno.h>
@@ -29,13 +29,13 @@ static const char help[] =
     "  SELECT * FROM posts EMIT CHANGES;    further records, as they come\n"
     "  \\q                                   the end\n";
 
-/* libedit has no context for its callbacks. It allocates and frees with the functions of libc, like
- * mem.h in this program. */
+/* This state is global because libedit's callbacks have no context argument. libedit allocates and
+ * frees with the functions of libc, as mem.h does in this program. */
 static struct shell {
     struct sql_backend *backend;
     struct out text; /* the lines of a statement that is not complete */
     struct texts names;
-    size_t next_name; /* to compare with the word that is completed */
+    size_t next_name; /* index of the next candidate for completion */
     char *history;
     bool ended;
 } shell;
@@ -74,8 +74,8 @@ static void add_function(void *context, const struct sql_function *function)
         texts_add(&shell.names, mem_strdup(function->name));
 }
 
-/* Add the names in the first column of a statement's rows, without those of earlier statements: a
- * stream often has the name of its topic. */
+/* Add the first column of a statement's rows to the names for completion. Skips names that an
+ * earlier statement has added: a stream often has the name of its topic. */
 static void add_names(struct sql_backend *backend, const char *statement)
 {
     struct sql_printer printer = { .output = OUTPUT_KEPT };
@@ -145,7 +145,7 @@ static void set_prompt(void)
     rl_callback_handler_install(shell.text.len ? more_prompt : prompt, take_line);
 }
 
-/* Return whether the line is a command of the shell, and execute it. */
+/* If the line is a shell command (quit or help), execute it and return true. */
 static bool is_command(const char *line)
 {
     static const char *const ends[] = { "\\q", "quit", "exit", "quit;", "exit;" };

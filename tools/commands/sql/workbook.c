@@ -50,7 +50,7 @@ const char *workbook_error(const struct workbook *book)
     return book->error;
 }
 
-/* Keep the first error. Returns whether there is none. */
+/* Store `error` unless `holds` is true or an error is stored. Returns whether there is no error. */
 static bool require(struct workbook *book, bool holds, const char *error)
 {
     if (!holds && !book->error)
@@ -160,7 +160,7 @@ void workbook_boolean(struct workbook *book, bool value)
         out_printf(&book->xml, "<v>%d</v></c>", value);
 }
 
-/* Count the digits from the first to the last that is not 0. */
+/* Count the digits of a number, without its leading and trailing zeros and its exponent. */
 static size_t significant_digits(struct bytes number)
 {
     size_t digits = 0, significant = 0;
@@ -186,7 +186,7 @@ void workbook_number(struct workbook *book, struct bytes number, bool exact)
 void workbook_finish(struct workbook *book)
 {
     struct out *xml = &book->xml;
-    if (!book->sheets) /* a workbook needs one */
+    if (!book->sheets) /* a workbook needs at least one sheet */
         workbook_sheet(book);
     if (book->error)
         return;

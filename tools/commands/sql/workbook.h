@@ -5,7 +5,8 @@
  * and the reader's language and encoding do not matter. The file is written as the rows come, and
  * is valid only after workbook_finish.
  *
- * The functions that add something keep the first error, and then do nothing.
+ * The first error is stored (workbook_error); after it, the functions that add something do
+ * nothing.
  */
 #ifndef TOOLS_COMMANDS_SQL_WORKBOOK_H
 #define TOOLS_COMMANDS_SQL_WORKBOOK_H
@@ -32,7 +33,7 @@ void workbook_number(struct workbook *book, struct bytes number, bool exact);
 
 /* Write the end of the file. */
 void workbook_finish(struct workbook *book);
-/* Return the limit of spreadsheets that was exceeded, or NULL. */
+/* Return a message that names the spreadsheet limit that was exceeded, or NULL. */
 const char *workbook_error(const struct workbook *book);
 
 #endif

@@ -19,7 +19,8 @@ enum {
     PIECE_SIZE = 16 << 10,
 };
 
-/* Sizes and positions have 32 bits. The rest is for headers, and for data that deflate expands. */
+/* The limit for the contents of all files. Sizes and positions have 32 bits; the remainder up to 4
+ * GiB is reserved for headers, and for data that deflate expands. */
 #define CONTENT_MAX UINT64_C(4000000000)
 
 struct zip_writer {

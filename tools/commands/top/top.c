@@ -38,8 +38,8 @@ static const struct option top_options[] = {
 };
 #undef FIELD
 
-/* Send the request. After an error, `error` has a message: it cannot be printed while the screen is
- * shown. */
+/* Request the metrics. An error message is stored in `error`, because it cannot be printed while
+ * the alternate screen is shown. */
 static int request_metrics(
     const struct top_settings *settings, json_t **ret, char error[CONTROL_ERROR_SIZE])
 {
@@ -119,7 +119,7 @@ static void draw(
     out_done(&out);
 }
 
-/* Return whether the key ends the command. */
+/* Change *order if the key selects a sort order. Returns whether the key ends the command. */
 static bool handle_key(int key, enum top_order *order)
 {
     static const char letters[] = "riosn"; /* in the order of enum top_order */
@@ -147,7 +147,7 @@ static bool watch_keys(
     return false;
 }
 
-/* Takes over the reference to `before`. */
+/* Refresh the screen until the user quits or a request fails. Releases `before`. */
 static int show_screen(const struct top_settings *settings, struct top_terminal *terminal,
     json_t *before, char error[CONTROL_ERROR_SIZE])
 {

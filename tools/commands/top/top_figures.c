@@ -1,9 +1,9 @@
 /*
  * See top_figures.h.
  *
- * A column is one metric summed by one label: {"topic name": value}. A rate is the difference of
- * two columns. If a counter has fallen, its topic was deleted and created again, or the broker has
- * restarted; then it counts from 0.
+ * A column is a JSON object with the sums of one metric, grouped by one label: {"topic name": sum}.
+ * A rate is the difference of two columns. If a counter has fallen, its topic was deleted and
+ * created again, or the broker has restarted; the old value then counts as 0.
  */
 #include "tools/commands/top/top_figures.h"
 
@@ -61,7 +61,8 @@ static json_t *rates_of(const struct pair *pair, const char *metric, const char 
     json_object_foreach(now, key, value)
     {
         const json_t *old = json_object_get(before, key);
-        /* A new name may have existed before, but have been left out by the limits of metrics.h. */
+        /* A new name gets the rate 0: it may have existed, but been cut by the limits of
+         * metrics.h. */
         double more = old ? difference(json_number_value(old), json_number_value(value)) : 0;
         (void)json_real_set(value, more / pair->seconds);
     }
@@ -94,7 +95,8 @@ static double total_rate(const struct pair *pair, const char *metric)
 
 /* ---- latencies ------------------------------------------------------------------------------ */
 
-/* Return the sample of a histogram whose label `request` is `request`; NULL: it has no labels. */
+/* Return the sample of a histogram whose label "request" has this value, or NULL. If `request` is
+ * NULL, return the first sample. */
 static const json_t *histogram_of(const json_t *response, const char *metric, const char *request)
 {
     const json_t *samples = samples_of(response, metric), *sample;
@@ -145,8 +147,8 @@ static struct top_latency latency_of(
 
 /* ---- rows ----------------------------------------------------------------------------------- */
 
-/* Pass each different name to `add` once, and return their number. The names come from the samples,
- * which outlive the keys of a column. */
+/* Call `add` once for each distinct value of a label. The strings come from the samples, which
+ * outlive the keys of a column. */
 static void each_name(const json_t *response, const char *metric, const char *label,
     struct top_figures *figures, void (*add)(struct top_figures *figures, const char *name))
 {

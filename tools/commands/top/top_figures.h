@@ -20,7 +20,7 @@ struct top_topic {
 
 struct top_group {
     const char *name;
-    double lag, records; /* records: rate of the committed offsets */
+    double lag, records; /* records: growth of the committed offsets per second */
 };
 
 struct top_processor {
@@ -29,7 +29,7 @@ struct top_processor {
     double dead_letters, restarts; /* in total */
 };
 
-/* Latencies in seconds, of the time between the responses; -1: nothing was measured. */
+/* Latencies in seconds, measured between the two responses; -1: nothing was measured. */
 struct top_latency {
     double median, most; /* the 50th and the 99th percentile */
 };

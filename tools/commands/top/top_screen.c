@@ -8,7 +8,7 @@
 #include "tools/cli/character.h"
 
 enum {
-    NUMBER_COLUMNS = 9, /* of a right-aligned column, with the gap before it */
+    NUMBER_COLUMNS = 9, /* width of a right-aligned column, with the gap before it */
     NAME_MIN = 8,
     CELLS_MAX = 6,
 };
@@ -67,7 +67,7 @@ static void write_uptime(struct out *out, double seconds)
  * with '~'. */
 static size_t write_clipped(struct out *out, const char *text, size_t columns)
 {
-    size_t used = 0, fit = out->len, fit_used = 0; /* `fit`: where '~' has room */
+    size_t used = 0, fit = out->len, fit_used = 0; /* `fit`: last position with room for '~' */
     while (*text) {
         struct character character = character_at(text);
         if (used + character.width > columns) {
@@ -98,7 +98,7 @@ static void end_line(struct drawing *drawing)
     drawing->rows -= drawing->rows != SIZE_MAX;
 }
 
-/* Write a line of text, if a row is left, and empty `line`. */
+/* Write `line` if the screen has a free row, and clear `line` in any case. */
 static void write_line(struct drawing *drawing, struct out *line)
 {
     out_bytes(line, "", 1);

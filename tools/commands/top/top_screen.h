@@ -14,7 +14,7 @@
 
 struct top_screen {
     size_t columns, rows;
-    enum top_order order;  /* marks the head of this column */
+    enum top_order order;  /* the title of this column gets a '*' */
     const char *line_end;  /* written after each line */
     const char *last_line; /* such as a list of the keys; NULL: none */
 };
@@ -26,7 +26,7 @@ void top_screen_draw(
 /* Write a count or a rate with at most 5 characters: 0.25, 7, 12.5k, 3.1M. */
 enum { TOP_NUMBER_SIZE = 16 };
 void top_number(char text[TOP_NUMBER_SIZE], double number);
-/* The same for bytes, in powers of 1024: 512B, 1.5K, 20M. */
+/* Write a number of bytes like top_number, but in powers of 1024: 512B, 1.5K, 20M. */
 void top_bytes(char text[TOP_NUMBER_SIZE], double bytes);
 
 #endif

@@ -45,7 +45,7 @@ static void read_size(struct top_terminal *terminal)
     terminal->rows = size.ws_row ? size.ws_row : 24;
 }
 
-/* SIGWINCH needs a handler, because otherwise it would not end poll. */
+/* Does nothing. Without a handler, SIGWINCH would not interrupt poll. */
 static void wake(int number)
 {
 }
@@ -58,7 +58,7 @@ bool top_terminal_open(struct top_terminal *terminal)
     raw.c_lflag &= ~(tcflag_t)(ICANON | ECHO);
     raw.c_cc[VMIN] = 1;
     raw.c_cc[VTIME] = 0;
-    /* Ctrl-Z would leave the terminal in this state. */
+    /* Disable Ctrl-Z, which would leave the terminal in raw mode. */
     raw.c_cc[VSUSP] = _POSIX_VDISABLE;
     const struct sigaction action = { .sa_handler = wake };
     (void)sigaction(SIGWINCH, &action, NULL);

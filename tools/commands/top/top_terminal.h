@@ -1,6 +1,6 @@
 /*
- * top_terminal.h - a terminal as a screen without scrolling: size, keys, and its old state at the
- * end, also if a signal ends the process.
+ * top_terminal.h - uses a terminal as a screen without scrolling, and reads its size and keys. The
+ * terminal's old state is restored at the end, even if a signal ends the process.
  */
 #ifndef TOOLS_COMMANDS_TOP_TOP_TERMINAL_H
 #define TOOLS_COMMANDS_TOP_TOP_TERMINAL_H

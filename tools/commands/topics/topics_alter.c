@@ -40,7 +40,7 @@ struct alter {
     const char *topic;
     struct session session;
     json_t *changes;        /* {"key": new value, or null to unset it} */
-    json_t *own;            /* settings made for the topic */
+    json_t *own;            /* settings that are set on the topic itself */
     json_t *before, *after; /* all settings that apply to the topic */
     int partitions_before, partitions;
 };
@@ -83,7 +83,7 @@ static int parse_changes(struct alter *alter)
     return code;
 }
 
-/* Apply the changes to `own`. Refuses to continue if a setting could be lost. */
+/* Apply the changes to alter->own. Fails if a setting would be lost because its value is hidden. */
 static int change_own(struct alter *alter)
 {
     const struct settings *settings = &alter->settings->common.settings;
@@ -169,7 +169,7 @@ static int alter_settings(struct alter *alter)
 
 /* ---- partitions ----------------------------------------------------------------------------- */
 
-/* Get the number of partitions, and check the wanted one before anything changes. */
+/* Get the number of partitions, and check before any change that --partitions is not lower. */
 static int check_partitions(struct alter *alter)
 {
     int wanted = (int)alter->settings->partitions;

@@ -29,7 +29,7 @@ static const struct option trim_options[] = {
 };
 #undef FIELD
 
-/* Put the first offset after the deletion into the targets, as the cluster reports it. */
+/* Set each target's offset to the start offset that the cluster reports after the deletion. */
 static int read_results(struct offsets *targets, struct session *session, rd_kafka_event_t *event)
 {
     const rd_kafka_topic_partition_list_t *list =
