@@ -14,7 +14,7 @@
 
 struct route {
     const char *method;
-    const char *path; /* a path that ends with / takes a name, too */
+    const char *path; /* if it ends with /, a name must follow in the request */
     void (*handle)(struct console *console, struct http *http, const char *name);
 };
 
@@ -34,8 +34,8 @@ static const struct route routes[] = {
     { "DELETE", "/api/sql/", console_sql_end },
 };
 
-/* Return the name after the route's path, an empty text if the route takes none, or NULL if the
- * route has another path. */
+/* Match `path` against a route. Returns the name that follows the route's path, or "" if the route
+ * takes no name. Returns NULL if the path does not match. */
 static const char *match(const struct route *route, const char *path)
 {
     size_t len = strlen(route->path);
@@ -85,7 +85,7 @@ static bool is_json(const char *type)
     return type && strncasecmp(type, json, len) == 0 && strchr("; \t", type[len]);
 }
 
-/* Respond to a request that the console must not handle. Returns whether it may. */
+/* Return whether the console may handle the request. If not, respond with an error. */
 static bool is_allowed(struct console *console, struct http *http)
 {
     const char *host = http_header(&http->request, "Host", NULL);

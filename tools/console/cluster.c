@@ -25,7 +25,7 @@ rd_kafka_conf_t *cluster_conf(struct cluster *cluster, struct session *session)
 {
     rd_kafka_conf_t *conf = session_conf(session, cluster->common);
 
-    session->no_warnings = session != &cluster->session; /* the first client has printed them */
+    session->no_warnings = session != &cluster->session; /* print warnings only once */
     session->abandons_requests = true;
     rd_kafka_conf_set_opaque(conf, cluster);
     rd_kafka_conf_set_error_cb(conf, connection_failed);

@@ -2,9 +2,9 @@
  * cluster.h - the Kafka cluster of the console: clients of librdkafka, and requests that several
  * parts of the console need.
  *
- * One client sends the requests for metadata and administration; all threads use it. Records are
- * read with clients of their own (reader.h), because a client reads a partition only once at a
- * time.
+ * One client sends the requests for metadata and administration; all threads use it. Separate
+ * clients read the records (reader.h), because one client cannot read a partition at two positions
+ * at once.
  */
 #ifndef CONSOLE_CLUSTER_H
 #define CONSOLE_CLUSTER_H
@@ -24,8 +24,8 @@ struct cluster {
 /* Create the client; it connects later. Returns EXIT_DONE, or another exit code after printing an
  * error message. */
 int cluster_open(struct cluster *cluster, const struct common *common) MUST_CHECK;
-/* Return a configuration for another client, whose connection errors are kept, too. `session`
- * becomes the client's; open it with session_open. */
+/* Return the configuration for an additional client, to pass to session_open with `session`. The
+ * connection errors of that client are also stored in cluster->connection_error. */
 rd_kafka_conf_t *cluster_conf(struct cluster *cluster, struct session *session) MUST_CHECK;
 
 /* Respond that `what` failed: 504 if no broker answers, 404 if the topic or group does not exist,

@@ -1,8 +1,8 @@
 /*
  * console.c - the command `millrace console`: listens, and starts a thread for each connection.
  *
- * The main thread waits for connections and for Ctrl-C. Other threads may be waiting for a broker
- * then, so the process ends without waiting for them.
+ * The main thread waits for connections and for Ctrl-C. At Ctrl-C, other threads may be waiting for
+ * a broker, so the process ends without waiting for them.
  */
 #include "tools/console/console.h"
 #include "tools/http/listen.h"

@@ -20,16 +20,16 @@ struct guard {
     bool local;      /* a loopback address: other machines cannot reach it */
 };
 
-/* Describe the address `own`, which --listen has named `given`; `given` is borrowed. */
+/* Initialize the guard. `own` is the bound address; `given`, the host of --listen, is borrowed. */
 void guard_set(struct guard *guard, const char *given, const struct sockaddr_storage *own);
 /* Return whether the page may write: by default only if other machines cannot reach it. */
 bool guard_writable(const struct guard *guard, bool no_write, bool allow_write);
 
 /* Return whether the value of a Host header, such as "localhost:8080" or "[::1]:8080", names the
- * console. Accepts NULL, which is refused. */
+ * console. Returns false for NULL. */
 bool guard_host(const struct guard *guard, const char *host);
-/* Return whether the Origin is the page of the same host and port. NULL, no such header, is fine.
- */
+/* Return whether the Origin header has the host and port of `host`. Returns true if `origin` is
+ * NULL, which means that the request has no such header. */
 bool guard_origin(const char *origin, const char *host);
 
 #endif

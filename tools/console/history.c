@@ -40,7 +40,7 @@ static bool is_due(const struct history *history, int64_t now_ms)
 {
     int64_t last = history->times[history->newest];
     int64_t before = history->times[sample_before(history->newest)];
-    /* The sample before may be from a time long ago. */
+    /* The newest sample counts as a first one if the sample before it is too old for a rate. */
     bool first = now_ms - before > HISTORY_MS || last - before > RATE_VALID_MS;
 
     return now_ms < last || now_ms - last >= (first ? HISTORY_FIRST_STEP_MS : HISTORY_STEP_MS);

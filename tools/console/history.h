@@ -16,7 +16,8 @@
 
 enum {
     HISTORY_STEP_MS = 5000,
-    HISTORY_FIRST_STEP_MS = 1000, /* after a first sample, so that there is soon a rate */
+    /* time to the second sample; short, so that a rate appears soon */
+    HISTORY_FIRST_STEP_MS = 1000,
     HISTORY_SAMPLES = 120,
     HISTORY_MS = HISTORY_STEP_MS * HISTORY_SAMPLES,
     HISTORY_SERIES_MAX = 10000,
@@ -51,7 +52,7 @@ bool history_is_due(struct history *history, int64_t now_ms);
 void history_add(
     struct history *history, int64_t now_ms, const struct history_entry *entries, size_t count);
 
-/* Return how fast the number last grew, per second; -1 if that is unknown. */
+/* Return the latest growth per second of the series `name`, or -1 if it is unknown. */
 double history_rate(struct history *history, const char *name, int64_t now_ms);
 /* Return [[time, number],...], the oldest first. */
 json_t *history_values(struct history *history, const char *name, int64_t now_ms);

@@ -20,7 +20,7 @@ static struct console_reader *reader_create(struct cluster *cluster, bool follow
         /* A search reads only records that exist, so the broker need not wait for more. */
         { "fetch.wait.max.ms", "10", "500" },
         { "auto.offset.reset", "error", "latest" },
-        /* Only the size limits the queue: when it is full, librdkafka checks only once per second
+        /* Limit the queue by bytes only: when it is full, librdkafka checks only once per second
          * whether there is room again. */
         { "queued.min.messages", "10000000", "10000000" },
         { "queued.max.messages.kbytes", "32768", "8192" },

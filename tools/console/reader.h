@@ -2,8 +2,8 @@
  * reader.h - clients that one thread at a time uses: to read records, and for requests to the
  * coordinators of groups.
  *
- * A client of librdkafka reads a partition only once at a time. Clients are used again, because it
- * takes time to connect.
+ * A client of librdkafka cannot read a partition at two positions at once. Clients are reused,
+ * because connecting takes time.
  *
  * After a request to a coordinator has timed out, librdkafka 2.0 ends the process with a failed
  * assertion as soon as the coordinator can be reached again. So the console abandons a request
@@ -28,10 +28,10 @@ struct readers {
 };
 
 void readers_open(struct readers *readers, struct cluster *cluster);
-/* Return a client that no other thread uses, or NULL if none can be created. With `follow`, it is
- * made for waiting for new records. */
+/* Return a client that no other thread uses, or NULL if none can be created. With `follow`, the
+ * client is configured to wait for new records. */
 struct console_reader *reader_take(struct readers *readers, bool follow);
-/* Give a client back. It must not read any partition. */
+/* Give a client back. The caller must have stopped reading all partitions. */
 void reader_return(struct readers *readers, struct console_reader *reader, bool follow);
 
 /* Give a client back after an admin request. Returns the error of the request. */

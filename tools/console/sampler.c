@@ -8,7 +8,7 @@
 enum {
     OPEN_MS = 60 * 1000,
     TICK_MS = 250,
-    SHARE = 10, /* the thread works for at most one part in SHARE of the time */
+    SHARE = 10, /* the thread works for at most 1/SHARE of the time */
 };
 
 static void *sampler_run(void *context)

@@ -2,8 +2,8 @@
  * follow.c - see follow.h.
  *
  * Records that arrive are collected in an event, which is sent after TICK_MS. An event has at most
- * EVENT_RECORDS_MAX records and about EVENT_SIZE_MAX bytes, and the next one is sent only when the
- * connection has taken the last. Records beyond that are skipped, and the page gets their number.
+ * EVENT_RECORDS_MAX records and about EVENT_SIZE_MAX bytes, and is sent only after the previous
+ * event is sent completely. Records beyond these limits are skipped, and the page gets their count.
  * So neither a fast topic nor a slow page needs more memory.
  */
 #include "tools/console/routes/follow.h"
@@ -30,8 +30,8 @@ struct follow {
     struct bytes key, value; /* text that key and value must contain; null: anything */
     struct message_headers headers;
     struct out event;   /* the records of the next event, in JSON */
-    struct out pending; /* what the connection has not taken yet */
-    size_t sent;        /* how much of `pending` it has taken */
+    struct out pending; /* the output that is being sent */
+    size_t sent;        /* bytes of `pending` that were sent */
     size_t count;       /* number of records in `event` */
     int64_t skipped;
     int64_t sent_ms; /* when an event was last made */
@@ -55,7 +55,7 @@ static void message_followed(struct follow *follow, const rd_kafka_message_t *me
     value_write_record(&follow->event, &record, false);
 }
 
-/* Make an event of the collected records, if the last one is sent. */
+/* Make an event of the collected records, once the previous event is sent completely. */
 static void make_event(struct follow *follow)
 {
     struct out *pending = &follow->pending;
@@ -79,7 +79,7 @@ static void make_event(struct follow *follow)
     follow->skipped = 0;
 }
 
-/* Send what the connection takes. Returns false if the page has closed it. */
+/* Send pending output without blocking. Returns false if the page has closed the connection. */
 static bool send_events(struct follow *follow)
 {
     size_t left = follow->pending.len - follow->sent;

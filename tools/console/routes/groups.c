@@ -7,7 +7,7 @@
 
 enum {
     LIST_VALID_MS = 2000,
-    LAGS_MS = 2000, /* time to update the lags of one list */
+    LAGS_MS = 2000, /* time limit for updating the lags in one refresh */
 };
 
 void groups_open(struct groups *groups, struct cluster *cluster, struct readers *readers)
@@ -19,7 +19,8 @@ void groups_open(struct groups *groups, struct cluster *cluster, struct readers 
 
 /* ---- lags ----------------------------------------------------------------------------------- */
 
-/* Get the committed offsets of as many groups as there is time for. The others keep NULL. */
+/* Get the committed offsets of as many groups as LAGS_MS allows. For the remaining groups,
+ * `committed` stays NULL. */
 static void fetch_committed(
     struct groups *groups, const struct offsets *partitions, struct group_list *list, bool is_old)
 {
@@ -122,8 +123,8 @@ static rd_kafka_resp_err_t make_list(struct groups *groups)
     return error;
 }
 
-/* Make the list again if it is not new; also keeps an error for a short time. The mutex must be
- * locked. */
+/* Rebuild the list, unless it is recent. An error is cached for a short time, too. The caller must
+ * hold the mutex. */
 static rd_kafka_resp_err_t refresh(struct groups *groups)
 {
     bool is_new = groups->made_ms && session_now_ms() - groups->made_ms <= LIST_VALID_MS;

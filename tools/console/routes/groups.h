@@ -13,16 +13,16 @@ struct groups {
     struct cluster *cluster;
     struct readers *readers;
     pthread_mutex_t mutex; /* held while the list is made */
-    json_t *last_lags;     /* by group, for those that an update does not reach; -1: unknown */
-    size_t turn;           /* the group whose lag is updated first; there may be no time for all */
-    json_t *list;          /* the response */
-    int64_t made_ms;       /* when the list was made, or could not be made; 0: not yet */
+    json_t *last_lags; /* lags by group, used if a refresh has no time for a group; -1: unknown */
+    size_t turn;       /* index of the group that the next refresh begins with */
+    json_t *list;      /* the response */
+    int64_t made_ms;   /* when the list was made, or could not be made; 0: not yet */
     rd_kafka_resp_err_t error; /* why it could not be made */
     struct history lags;
 };
 
 void groups_open(struct groups *groups, struct cluster *cluster, struct readers *readers);
-/* Make the list again if it is not new. */
+/* Rebuild the list, unless it is recent. */
 rd_kafka_resp_err_t groups_refresh(struct groups *groups) MUST_CHECK;
 
 /* GET /api/groups */

@@ -46,7 +46,7 @@ static int open_producer(struct cluster *cluster, struct session *session)
         { "partitioner", "murmur2_random" }, /* as `millrace produce` and Java */
         { "linger.ms", "0" }, { "message.timeout.ms", timeout_ms },
         { "retries", "10" }, /* then librdkafka reports the broker's error, and not a timeout */
-        { "message.max.bytes", size_max }, /* the broker has the limit that counts */
+        { "message.max.bytes", size_max }, /* only the broker's limit shall apply */
     };
     rd_kafka_conf_t *conf = cluster_conf(cluster, session);
     int code = EXIT_DONE;
@@ -108,8 +108,8 @@ static struct delivery send_record(
     return result;
 }
 
-/* Return whether the topic exists and has the partition; else respond. Without this check, the
- * broker could create the topic. */
+/* Return whether the topic exists and has the partition; if not, respond with an error. Without
+ * this check, producing could make the broker create the topic. */
 static bool topic_exists(struct cluster *cluster, struct http *http, const struct post_body *body)
 {
     const struct rd_kafka_metadata *metadata;

@@ -58,7 +58,7 @@ static const char *read_headers(struct post_body *body, const json_t *list)
     return NULL;
 }
 
-/* Return NULL, or what is wrong. */
+/* Read the members of body->json into `body`. Returns NULL, or an error message. */
 static const char *read_members(struct post_body *body)
 {
     static const char *const names[] = { "topic", "partition", "key", "value", "headers" };
@@ -104,7 +104,7 @@ int post_body_read(struct bytes text, struct post_body *ret, char *error, size_t
         (void)snprintf(error, error_size, "the body is not JSON: %s", problem.text);
         return -EINVAL;
     }
-    /* key, value and the headers */
+    /* One buffer each for the key, the value and every header. */
     ret->decoded = mem_zalloc(2 + POST_HEADERS_MAX, sizeof(*ret->decoded));
     const char *wrong = read_members(ret);
     if (!wrong)

@@ -82,7 +82,8 @@ static rd_kafka_resp_err_t scope_open(struct scope *scope, struct cluster *clust
 
 /* ---- where the search starts ---------------------------------------------------------------- */
 
-/* Search from the first record with this time or a later one. With `end`, search only before it. */
+/* Limit each partition at its first record with a timestamp of `time_ms` or later. The range starts
+ * at that record or, if `end` is set, stops before it. */
 static rd_kafka_resp_err_t limit_by_time(
     struct scope *scope, struct cluster *cluster, int64_t time_ms, bool end)
 {
@@ -109,7 +110,7 @@ static void limit_by_offset(struct search_part *part, enum position_kind kind, i
         part->low = offset < part->high ? offset : part->high;
 }
 
-/* Search only the partitions that the text of an earlier search names. */
+/* Limit the search to the partitions and offsets in a position that an earlier search returned. */
 static void limit_by_list(struct scope *scope, const struct position *position)
 {
     const char *rest = position->rest;

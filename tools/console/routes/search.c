@@ -86,7 +86,7 @@ static struct search_part *find_part(struct search *search, int32_t id)
     return NULL;
 }
 
-/* Take over a message: keep it or destroy it. */
+/* Add a message to the found records of its partition if it matches; otherwise destroy it. */
 static void message_arrived(struct search *search, rd_kafka_message_t *message)
 {
     struct search_part *part = find_part(search, message->partition);
@@ -158,8 +158,8 @@ static rd_kafka_message_t *part_next(const struct search *search, const struct s
     return part->found[search->backwards ? part->last - 1 : part->first];
 }
 
-/* Return the partition whose record comes next, or NULL if another window must be read first or all
- * records are returned. With `forced`, only the records that are found already count. */
+/* Return the partition whose record comes next. Returns NULL if all records are returned, or if a
+ * partition must be read first. With `forced`, partitions without found records are ignored. */
 static struct search_part *next_part(struct search *search, bool forced)
 {
     struct search_part *best = NULL;
@@ -181,7 +181,7 @@ static struct search_part *next_part(struct search *search, bool forced)
     return best;
 }
 
-/* Move found records to the result. Returns false if more must be read for the next one. */
+/* Move found records to the result. Returns whether the search is complete. */
 static bool merge(struct search *search, bool forced)
 {
     while (search->count < search->limit) {
@@ -209,7 +209,7 @@ static bool takes_all(const struct search *search)
     return !search->key.data && !search->value.data;
 }
 
-/* Choose the size of the next windows, so that together they stay within the limit by size. */
+/* Choose the size of the next windows, so that together they stay within SEARCH_SIZE_MAX. */
 static void resize_window(struct search *search)
 {
     int64_t average = search->scanned ? search->size / search->scanned + 1 : 1;
@@ -222,7 +222,7 @@ static void resize_window(struct search *search)
     search->window = left < 1 ? 1 : left < larger ? left : larger;
 }
 
-/* Give the records that are found but not returned back to the range of their partition. */
+/* Extend the range of each partition over the records that were found but not returned. */
 static void return_rest(struct search *search)
 {
     for (size_t i = 0; i < search->part_count; i++) {
@@ -237,9 +237,10 @@ static void return_rest(struct search *search)
     }
 }
 
-/* Return whether the search must go on with smaller windows, although a limit is reached. Otherwise
- * it would return nothing, or not in the order of time: backwards, no window was read to its end,
- * or some partitions have records and others were not read. */
+/* After a limit was reached without a result, decide whether to retry with smaller windows, and
+ * shrink them if so. This is needed in two cases. A backward search that has finished no window
+ * would return nothing. If only some partitions were read, the records would be out of time
+ * order. */
 static bool must_shrink(struct search *search)
 {
     bool found = false;

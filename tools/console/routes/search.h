@@ -11,8 +11,8 @@
 
 enum { SEARCH_MS = 2000, SEARCH_SIZE_MAX = 16 * 1024 * 1024 };
 
-/* A range of one partition. When the search ends, it has shrunk to the offsets that were not
- * returned. */
+/* The range of offsets to search in one partition. After the search, the range has only the offsets
+ * that remain for the next search. */
 struct search_part {
     int32_t id;
     int64_t low, high; /* from `low` to before `high` */

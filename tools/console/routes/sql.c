@@ -1,8 +1,8 @@
 /*
  * sql.c - see sql.h.
  *
- * The console parses each statement itself: a console that does not write passes only statements
- * that read, and the page needs the keys of the rows that change.
+ * The console parses each statement itself, for two reasons. A read-only console must refuse
+ * statements that write. And the page needs the key columns of a continuous query.
  */
 #include "tools/console/routes/sql.h"
 
@@ -38,8 +38,8 @@ static bool is_window_column(const struct sql_expr *expr)
            word_equal(name, "window_time");
 }
 
-/* Return whether `group`, an expression of GROUP BY, is the item at this position. It can also be
- * the name or the number of the item. */
+/* Return whether `group`, an expression of GROUP BY, refers to the SELECT item at `position`: by
+ * the same expression, by the item's name, or by its number. */
 static bool is_item(
     struct bytes text, const struct sql_query *query, size_t position, const struct sql_expr *group)
 {
@@ -90,8 +90,8 @@ static void respond(struct http *http, int status, const struct out *json)
         bytes_of(json->data, json->len));
 }
 
-/* Send a request to the broker, and respond with its response. `keys`, a JSON array or empty, is
- * added to it. The broker ends the query if the page closes the connection before. */
+/* Send a request to the broker, and forward the response to the page. Unless `keys` is empty, this
+ * JSON array is added to the response. If the page disconnects first, the broker ends the query. */
 static void pass(struct http *http, struct control_socket *control, const char *method,
     const char *path, json_t *body, const struct out *keys)
 {
@@ -120,7 +120,8 @@ static bool wait_for_broker(void *context, int fd)
     return http_wait_for(context, fd);
 }
 
-/* Send a request with the members that concern the rows of the response. */
+/* POST a request for a page of rows to the broker, with the page size from `request` and with
+ * `statement` unless it is empty. Forwards the response to the page. */
 static void request_rows(struct console *console, struct http *http, const char *path,
     const json_t *request, struct bytes statement, const struct out *keys)
 {
@@ -205,7 +206,7 @@ void console_sql_execute(struct console *console, struct http *http, const char 
     json_decref(request);
 }
 
-/* Return whether the console may touch the broker's open queries; if not, respond. */
+/* Return whether the console may access the broker's open queries; if not, send an error. */
 static bool reaches_queries(struct console *console, struct http *http)
 {
     if (console->socket_given || status_has_control(console))

@@ -10,7 +10,7 @@
 
 #include "tools/console/console.h"
 
-/* POST /api/sql {"sql": text, "rows": of a page}: execute the first statement. Responds with
+/* POST /api/sql {"sql": text, "rows": rows per page}: execute the first statement. Responds with
  * {"available": false} if no Millrace broker of the cluster answers at the control socket. */
 void console_sql_execute(struct console *console, struct http *http, const char *name);
 /* POST /api/sql/ID {"rows"}: get the next page. */

@@ -1,12 +1,13 @@
 /*
  * status.c - see status.h.
  *
- * The control socket may belong to a broker of another cluster than --bootstrap-server names. So
- * its status counts only if it has the same cluster id.
+ * The broker at the control socket may not be part of the cluster at --bootstrap-server. So the
+ * socket is used only if the cluster ids are equal.
  *
- * The socket gives all rights. If the console logs in, or access rules apply to the anonymous user,
- * it must not show more than its user may see, unless --socket is given. MILLRACE_SOCKET is not
- * enough: it is set for other commands, and always in the container image.
+ * The socket gives all rights. But the console must not show more than its Kafka user may see. So
+ * if the console logs in, or if access rules apply to the anonymous user, the socket is used only
+ * with --socket. MILLRACE_SOCKET is not enough: it is set for other commands, and always in the
+ * container image.
  */
 #include "tools/console/routes/status.h"
 

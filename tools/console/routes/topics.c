@@ -64,7 +64,7 @@ static void write_topic(struct out *out, const struct rd_kafka_metadata_topic *t
     out_printf(out, ",\"internal\":%s}", strncmp(topic->topic, "__", 2) == 0 ? "true" : "false");
 }
 
-/* Write the list, after a sample of all end offsets for the rates. */
+/* Add the end offsets to the history, from which the rates come, and write the list as JSON. */
 static void write_list(struct console_topics *topics, const struct rd_kafka_metadata *metadata,
     const struct offsets *ranges)
 {
@@ -111,9 +111,9 @@ static rd_kafka_resp_err_t make_list(struct console_topics *topics)
     return error;
 }
 
-/* Make the list again if it is not new. Also keeps an error for a short time, or else all requests
- * that wait for the mutex would wait for the brokers, one after the other. The mutex must be
- * locked. */
+/* Rebuild the list, unless it is recent. An error is cached for a short time, too; otherwise each
+ * request that waits for the mutex would wait for the brokers in turn. The caller must hold the
+ * mutex. */
 static rd_kafka_resp_err_t refresh(struct console_topics *topics)
 {
     bool is_new = topics->made_ms && session_now_ms() - topics->made_ms <= LIST_VALID_MS;

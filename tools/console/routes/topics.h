@@ -13,7 +13,7 @@ struct console;
 struct console_topics {
     struct console *console;
     struct cluster *cluster;
-    pthread_mutex_t mutex; /* held while the list is made, so that it is made once for all */
+    pthread_mutex_t mutex; /* held while the list is made, so concurrent requests share it */
     struct out list;
     int64_t made_ms;           /* when the list was made, or could not be made; 0: not yet */
     rd_kafka_resp_err_t error; /* why it could not be made */
@@ -22,7 +22,7 @@ struct console_topics {
 
 void topics_open(struct console_topics *topics, struct console *console);
 
-/* Make the list again if it is not new. */
+/* Rebuild the list, unless it is recent. */
 rd_kafka_resp_err_t topics_refresh(struct console_topics *topics) MUST_CHECK;
 
 /* GET /api/topics */

@@ -6,7 +6,7 @@
 
 enum { VALUE_SHOWN_MAX = 64 * 1024 };
 
-/* Return whether a key or value contains `text`; if that is null, always. */
+/* Return whether a key or value contains `text`. Returns true if `text` is null. */
 bool value_contains(struct bytes value, struct bytes text);
 
 /* Append a key or value: null, a string if the bytes are UTF-8 without control characters except
