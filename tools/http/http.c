@@ -121,7 +121,7 @@ static bool receive(struct http *http, int64_t end_ms)
     return n > 0;
 }
 
-/* Return whether a header that the console checks has two values, which could deceive it. */
+/* Return whether a header that the console checks occurs twice, which could bypass the check. */
 static bool is_ambiguous(const struct http_message *request)
 {
     static const char *const names[] = { "Host", "Origin", "Content-Type", "X-Millrace",

@@ -30,7 +30,7 @@ struct http {
     bool without_body; /* HEAD: the response has only its head */
     bool broken;       /* nothing more can be sent */
     char data[HTTP_READ_SIZE];
-    struct bytes unread; /* in `data` */
+    struct bytes unread; /* the received bytes in `data` that are not parsed yet */
 };
 
 /* Start to use the connection `fd`, which must be non-blocking; http_done closes it. */
@@ -50,11 +50,10 @@ void http_start_stream(struct http *http, const char *type);
 /* Send as much as the connection takes at once. Returns the number of bytes, or -errno if the
  * connection has ended. */
 int64_t http_send_some(struct http *http, struct bytes data);
-/* Wait until the client closes the connection, until more can be sent if `sending` is set, or until
- * the time is over. Returns false if the client has closed the connection. */
+/* Wait until the client closes the connection or `timeout_ms` has passed. With `sending`, the wait
+ * also ends when more can be sent. Returns false if the client has closed the connection. */
 bool http_wait(struct http *http, bool sending, int timeout_ms);
-/* Wait until another socket is readable. Returns false if the client closes the connection before.
- */
+/* Wait until another socket, `fd`, is readable. Returns false if the client disconnects first. */
 bool http_wait_for(const struct http *http, int fd);
 
 #endif

@@ -11,7 +11,7 @@ enum { LISTEN_HOST_SIZE = 256 };
 struct listening {
     int fd; /* non-blocking */
     char host[LISTEN_HOST_SIZE];
-    uint16_t port; /* the bound one, also if the option has 0 */
+    uint16_t port; /* the bound port; the kernel chooses it if the option has 0 */
     struct sockaddr_storage address;
 };
 
