@@ -23,7 +23,7 @@ struct failure {
  * is the description of `error`. */
 struct failure admin_failure(rd_kafka_resp_err_t error, const char *text, const char *format, ...)
     PRINTF_LIKE(3, 4);
-/* Print the error message of a failure, if it is one. Returns the exit code. */
+/* Print the error message of `failure`, unless it means success. Returns the exit code. */
 int admin_check(struct session *session, struct failure failure) MUST_CHECK;
 
 /* The last two arguments of an admin request, such as rd_kafka_DeleteTopics. */

@@ -1,7 +1,7 @@
 /*
- * client_file.h - finds and reads the configuration file of a client command: that of
- * --command-config, or ~/.config/millrace/NAME.properties for --profile or MILLRACE_PROFILE. This
- * variable can also be a path.
+ * client_file.h - finds and reads the configuration file of a client command. --command-config
+ * gives its path. --profile NAME and MILLRACE_PROFILE select ~/.config/millrace/NAME.properties;
+ * MILLRACE_PROFILE can also be a path.
  */
 #ifndef TOOLS_KAFKA_CLIENT_FILE_H
 #define TOOLS_KAFKA_CLIENT_FILE_H

@@ -81,7 +81,7 @@ static int keep_for_stores(struct reading *reading)
     return 0;
 }
 
-/* The password is also for the files that librdkafka reads itself. */
+/* Keep a password for the stores, and pass it to librdkafka for the files that it reads itself. */
 static int read_key_password(struct reading *reading)
 {
     (void)keep_for_stores(reading);
@@ -93,7 +93,7 @@ static int read_endpoint_check(struct reading *reading)
     return add(reading, reading->key, *reading->value ? reading->value : "none");
 }
 
-/* Java's -1 is the default of the system, which is 0 in librdkafka. */
+/* Translate a socket buffer size. The system's default is -1 in Java, and 0 in librdkafka. */
 static int read_buffer_size(struct reading *reading)
 {
     return add(reading,
@@ -113,7 +113,7 @@ static int ignore(struct reading *reading)
     return 0;
 }
 
-/* For keys that only describe a file, whose format is found from its contents. */
+/* Drop a key that only gives the type of a store: the type is detected from the file's contents. */
 static int skip(struct reading *reading)
 {
     (void)reading;

@@ -2,8 +2,8 @@
  * client_properties.h - translates the configuration of a Java client, as in the files for
  * `--command-config` of Kafka's tools, to properties of librdkafka.
  *
- * A key that both have is kept, and so is a key that is not known here: librdkafka may know it.
- * Keys that librdkafka would understand differently, and those that options of the commands
+ * A key that Java and librdkafka share is kept. So is an unknown key, because librdkafka may know
+ * it. Keys that librdkafka would understand differently, and those that options of the commands
  * replace, are listed in `ignored`.
  */
 #ifndef TOOLS_KAFKA_CLIENT_PROPERTIES_H

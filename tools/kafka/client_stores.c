@@ -96,8 +96,8 @@ static int add_certificates(
     return 0;
 }
 
-/* Add a certificate and its issuers as a file in memory, which stays open. Of ssl.certificate.pem,
- * librdkafka 2.0 sends only the first certificate. */
+/* Pass a certificate and its issuers to librdkafka as an in-memory file, which stays open. With
+ * ssl.certificate.pem, librdkafka 2.0 would send only the first certificate. */
 static int add_chain(const struct store_setting *setting, const struct keystore *from)
 {
     int fd = memfd_create("certificates", MFD_CLOEXEC);
@@ -127,8 +127,8 @@ static int add_key(const struct store_setting *setting, const struct keystore *f
     return add_certificates(setting, "ssl.certificate.pem", from);
 }
 
-/* Read the file that the key names or, with `inlined`, its PEM text. `password` is the key of the
- * store's password. */
+/* Read a store. The value of setting->key is its path or, with `inlined`, its PEM text. `password`
+ * is the name of the property that has the store's password. */
 static int read_store(
     const struct store_setting *setting, const char *password, bool inlined, struct keystore *to)
 {

@@ -10,8 +10,8 @@
 
 #include "tools/kafka/client_properties.h"
 
-/* Add to `to` the properties for `keys`, the keys ssl.truststore.*, ssl.keystore.* and
- * ssl.key.password of the file. Returns 0, or -EINVAL with a message in `error`. */
+/* Translate `keys`, the file's ssl.truststore.*, ssl.keystore.* and ssl.key.password, and add the
+ * resulting properties to `to`. Returns 0, or -EINVAL with a message in `error`. */
 int client_stores_translate(const struct client_properties *keys, struct client_properties *to,
     char *error, size_t error_size) MUST_CHECK;
 

@@ -107,7 +107,7 @@ static void read_description(
     const char *assignor = rd_kafka_ConsumerGroupDescription_partition_assignor(from);
     const rd_kafka_Node_t *node = rd_kafka_ConsumerGroupDescription_coordinator(from);
 
-    /* A cluster describes all groups but classic ones as DEAD; its list has their real state. */
+    /* DescribeGroups reports every non-classic group as DEAD; ListGroups has the real state. */
     if (state == RD_KAFKA_CONSUMER_GROUP_STATE_DEAD)
         group->members_hidden = group_info_is_active(group);
     else
@@ -216,7 +216,7 @@ int64_t group_info_offset(const struct group_info *group, const char *topic, int
 
 /* ---- one group ------------------------------------------------------------------------------ */
 
-/* Take the state of a group that is described as DEAD from the list of groups. */
+/* Look up the real state of a group that was described as DEAD, with ListGroups. */
 static struct failure find_listed_state(struct session *session, struct group_info *group)
 {
     struct group_list list;

@@ -13,7 +13,7 @@ struct member_info {
 struct group_info {
     char *id;
     rd_kafka_consumer_group_state_t state; /* DEAD: the group does not exist */
-    bool simple;                           /* from the list: it only stores offsets */
+    bool simple; /* from ListGroups: the group is used only to store offsets */
 
     /* From group_info_describe: */
     char *assignor;         /* NULL: none */
@@ -46,15 +46,15 @@ void group_list_done(struct group_list *list);
 struct failure group_info_describe(
     struct session *session, struct group_info *groups, size_t count) MUST_CHECK;
 /* Get the committed offsets of a group for the sorted `partitions` of the cluster. Kafka before 2.4
- * returns none if librdkafka before 2.3 asks for all. So with `maybe_old`, an empty result is
- * checked by slower requests that name each partition. */
+ * returns no offsets if librdkafka before 2.3 asks for all partitions. So with `maybe_old`, an
+ * empty result is checked by slower requests that name each partition. */
 struct failure group_info_committed(struct session *session, const struct offsets *partitions,
     bool maybe_old, struct group_info *group) MUST_CHECK;
 /* Describe one group and get its committed offsets. The caller always calls group_info_done. */
 struct failure group_info_fetch(struct session *session, const struct offsets *partitions,
     const char *id, struct group_info *ret) MUST_CHECK;
-/* Do the same for a command, with all partitions. Returns EXIT_DONE, or another exit code after
- * printing an error message. */
+/* Like group_info_fetch, for all partitions of the cluster. Returns EXIT_DONE, or another exit code
+ * after printing an error message. */
 int group_info_load(struct session *session, const char *id, struct group_info *ret) MUST_CHECK;
 void group_info_done(struct group_info *group);
 

@@ -16,11 +16,11 @@ struct message_headers {
 
 /* Return a message as a record. Its data belongs to the message and to `headers`. */
 struct record message_record(const rd_kafka_message_t *message, struct message_headers *headers);
-/* Return a message as a record of a batch. `headers` gets the encoded headers, without its earlier
- * content. The data of the result belongs to the message and to `headers`. */
+/* Return a message as a record of a batch. The content of `headers` is replaced by the encoded
+ * headers. The result points into the message and into `headers`. */
 struct record_view message_view(const rd_kafka_message_t *message, struct out *headers);
-/* Send a copy of a record. `context` comes back in the delivery report. librdkafka takes the
- * timestamp 0 for the present time, so it becomes 1. Returns NULL, or an error to destroy. */
+/* Send a copy of a record. `context` comes back in the delivery report. A timestamp of 0 is sent as
+ * 1, because 0 means "now" to librdkafka. Returns NULL, or an error that the caller destroys. */
 rd_kafka_error_t *message_send(rd_kafka_t *rk, rd_kafka_topic_t *topic, int32_t partition,
     const struct record_view *record, void *context) MUST_CHECK;
 

@@ -13,7 +13,7 @@
 struct partition_offsets {
     const char *topic; /* owned by the list */
     int32_t partition;
-    bool leaderless;           /* according to the metadata from which it was added */
+    bool leaderless;           /* the partition had no leader when it was added */
     rd_kafka_resp_err_t error; /* of the last request */
     int64_t offset;            /* the result of the last request */
     int64_t low, high;         /* the first and the end offset */
@@ -47,7 +47,7 @@ void offsets_done(struct offsets *list);
  * Partitions that fail or have no leader get -1. Returns an error only if all requests fail. */
 rd_kafka_resp_err_t offsets_try(
     struct session *session, struct offsets *list, int64_t time_ms) MUST_CHECK;
-/* Do the same for `low` and `high`. */
+/* Set `low` and `high` of each partition, with offsets_try. */
 rd_kafka_resp_err_t offsets_try_ranges(struct session *session, struct offsets *list) MUST_CHECK;
 
 /* Like offsets_try and offsets_try_ranges, but wait for leaders, and fail if any partition fails.
@@ -61,8 +61,8 @@ int offsets_range(struct session *session, const char *topic, int32_t partition,
 /* Return the number of offsets from `committed` to `end`, or -1 if one of them is unknown. */
 int64_t offsets_lag(int64_t committed, int64_t end);
 
-/* The most partitions to name in one call of librdkafka, which needs time that grows with the
- * square of their number. */
+/* The most partitions to pass to one call of librdkafka. The time of a call grows with the square
+ * of the number of partitions. */
 enum { OFFSETS_REQUEST_MAX = 300 };
 
 #endif

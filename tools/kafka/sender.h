@@ -32,8 +32,8 @@ struct sender {
     uint64_t moved;
     /* number of records with the timestamp 0; librdkafka cannot send it, so they get 1 */
     uint64_t zero_timestamps;
-    /* time of the last delivery report, or of the first record that was sent after all earlier
-     * records were reported; the later of the two */
+    /* the later of two times: the last delivery report, and the last send while no other record was
+     * waiting for its report */
     int64_t activity_ms;
 };
 

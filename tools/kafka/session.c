@@ -2,8 +2,8 @@
  * session.c - connects to a cluster within a time limit, and explains failures.
  *
  * A command calls session_conf, session_set for its settings, session_open, and session_metadata,
- * which checks that a broker answers. Then it sends its requests. -X has priority over the options
- * of the command, these over the client file, and the file over the presets.
+ * which checks that a broker answers. Then it sends its requests. The priority, from high to low,
+ * is: -X, the options of the command, the client file, the presets.
  *
  * librdkafka retries a refused connection without end and only logs it. So --timeout limits every
  * wait here, and the last log line becomes part of the error message: "cannot reach 127.0.0.1:9092
@@ -131,7 +131,7 @@ static void log_watching(const rd_kafka_t *rk, int level, const char *facility, 
         (session->common->verbose ? log_everything : log_severe)(rk, level, facility, text);
 }
 
-/* Turn on the part of the debug log that has the refusals, unless the user has chosen parts. */
+/* Turn on the debug log that shows the broker's refusals, unless the user has set `debug`. */
 static int watch_refusals(struct session *session, rd_kafka_conf_t *conf)
 {
     char debug[ERROR_TEXT_SIZE] = "";

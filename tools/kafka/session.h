@@ -30,8 +30,8 @@ enum { CONNECTION_ERROR_SIZE = 256 };
 struct session {
     const struct common *common;
     struct client_file file;
-    int file_code;         /* the result of reading the file */
-    bool no_warnings;      /* do not print the warnings about the file: another session did it */
+    int file_code;    /* the result of reading the file */
+    bool no_warnings; /* do not print the warnings about the client file: another session has */
     bool no_fatal_message; /* do not print a fatal error of librdkafka: the owner handles it */
     const char *bootstrap; /* from -b, the file or the default */
     rd_kafka_t *rk;
@@ -43,8 +43,8 @@ struct session {
     int64_t checked_ms;    /* when session_waiting last requested metadata */
     bool waiting_printed;  /* the message "waiting for ..." was printed */
     bool watches_refusals; /* set it before session_open, for session_refusal */
-    bool hides_debug;      /* only session_refusal needs the debug log */
-    _Atomic int refusal;   /* written by librdkafka's threads */
+    bool hides_debug;      /* the debug log is on only for session_refusal: do not print it */
+    _Atomic int refusal;   /* see session_refusal; written by librdkafka's threads */
     bool refusal_printed;
     bool abandons_requests; /* admin_await times out before librdkafka does: see console/reader.h */
 };
@@ -67,8 +67,8 @@ int session_set(const struct common *common, rd_kafka_conf_t *conf, const char *
 /* Set one key, unless the client file has it. */
 int session_preset(const struct session *session, rd_kafka_conf_t *conf, const char *key,
     const char *value) MUST_CHECK;
-/* Set one key to `value` of an option from the table `options`. The client file has priority over
- * the preset of the option, but not over a value that the user gave. */
+/* Set `key` to `value`, the value of an option in the table `options`. The client file overrides
+ * the option's default, but not a value that the user gave. */
 int session_set_option(const struct session *session, rd_kafka_conf_t *conf, const char *key,
     const char *value, const struct option *options) MUST_CHECK;
 /* Create the client, with the properties given with -X. Takes ownership of `conf`, even after an
@@ -92,7 +92,7 @@ int session_timeout_ms(const struct session *session);
 void session_waiting(struct session *session);
 void session_alive(struct session *session);
 
-/* Check that a broker answers. Returns like session_metadata. */
+/* Check that a broker answers. Returns an exit code, as session_metadata does. */
 int session_connect(struct session *session) MUST_CHECK;
 /* Get the metadata of `topic`, or of all topics if it is NULL. The caller destroys *ret. Returns
  * EXIT_DONE, or another exit code after printing an error message: EXIT_UNREACHABLE if no broker
@@ -104,11 +104,11 @@ int session_metadata(
  * auto.create.topics.enable creates the topic. */
 int session_topic(struct session *session, const char *topic, bool create,
     const struct rd_kafka_metadata **ret) MUST_CHECK;
-/* Do the same, but get only the number of partitions. `ret` may be NULL. */
+/* Like session_topic, but get only the number of partitions. `ret` may be NULL. */
 int session_partitions(
     struct session *session, const char *topic, bool create, int32_t *ret) MUST_CHECK;
-/* Wait for the result of a request that has created partitions: until the topic has `wanted`
- * partitions with leaders, or the time is over. *ret is their number. */
+/* After partitions were created, wait until the topic has `wanted` partitions with leaders, or
+ * until the timeout. *ret is the number of partitions. */
 int session_await_partitions(
     struct session *session, const char *topic, int32_t wanted, int32_t *ret) MUST_CHECK;
 
@@ -125,7 +125,7 @@ void session_keep_error(char kept[CONNECTION_ERROR_SIZE], int error, const char 
 /* Print that no broker can be reached, and why. Returns the exit code. */
 int session_unreachable(struct session *session);
 /* Print that `what` failed. The reason is `text` or, if that is NULL, the description of `error`.
- * For a timeout it is session_refusal, if there is one. Returns the exit code. */
+ * After a timeout, the reason is the error from session_refusal, if any. Returns the exit code. */
 int session_failed(
     struct session *session, const char *what, rd_kafka_resp_err_t error, const char *text);
 

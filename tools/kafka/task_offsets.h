@@ -1,9 +1,9 @@
 /*
  * task_offsets.h - the offsets that the tasks of a processor NAME commit for the group NAME.
  *
- * They only show the lag: the positions are in the saved tasks (processors/loop/saved_task.h).
- * Their metadata marks them. An offset without this mark was set by a tool, and overrides
- * the saved position.
+ * These offsets only show the lag: the real positions are in the saved tasks
+ * (processors/loop/saved_task.h). A task puts a mark into the metadata of its offsets. An offset
+ * without this mark was set by a tool, and overrides the saved position.
  */
 #ifndef TOOLS_KAFKA_TASK_OFFSETS_H
 #define TOOLS_KAFKA_TASK_OFFSETS_H
