@@ -168,7 +168,7 @@ void link_await_rest(struct link *link)
     size_t size = next_size(link), have = link->in.len - link->taken;
     size_t rest = size > have + LOW_MARK_MIN ? size - have : 0;
     int mark = rest < LOW_MARK_MAX ? (int)rest : LOW_MARK_MAX;
-    if (mark != link->low_mark) /* the kernel takes 0 for 1 */
+    if (mark != link->low_mark) /* the kernel treats 0 as 1 */
         (void)setsockopt(link->fd, SOL_SOCKET, SO_RCVLOWAT, &mark, sizeof(mark));
     link->low_mark = mark;
 }

@@ -25,7 +25,7 @@ struct link_layer {
     ssize_t (*send)(void *session, const struct iovec *vectors, size_t count);
     ssize_t (*receive)(void *session, uint8_t *to, size_t room);
     void (*close)(void *session);
-    size_t room_min; /* for `receive` */
+    size_t room_min; /* the least `room` that `receive` needs */
 };
 
 struct link {
@@ -48,7 +48,7 @@ void link_close(struct link *link);
 
 /* Queue a copy of `bytes`. Returns the copy, which may be changed until the next call. */
 uint8_t *link_queue(struct link *link, struct bytes bytes);
-/* Queue bytes that stay unchanged until they are sent. Long runs are not copied. */
+/* Queue bytes that the caller keeps unchanged until they are sent. Long runs are not copied. */
 void link_queue_shared(struct link *link, struct bytes bytes);
 /* Send as much of the queue as the socket takes. */
 int link_send(struct link *link) MUST_CHECK;
@@ -58,13 +58,15 @@ static inline bool link_is_sending(const struct link *link)
     return link->piece_count > 0;
 }
 
-/* Read once from the socket, after link_next has returned all frames. Returns -ECONNRESET if the
- * peer has closed the connection, -EPROTO if it sends an impossible frame size. */
+/* Read once from the socket. Call it only after link_next has returned all frames. Returns
+ * -ECONNRESET if the peer has closed the connection, -EPROTO if it sends an impossible frame
+ * size. */
 int link_receive(struct link *link) MUST_CHECK;
 /* Take the next whole frame, which is valid until link_receive. Returns false if there is none. */
 bool link_next(struct link *link, struct bytes *ret_frame);
 /* Let `fd` become readable only when much of the rest of a large frame has arrived, which saves
- * wake-ups. If this is used at all, call it after each link_receive and link_next. */
+ * wake-ups. This is optional, but a caller that uses it must call it after each link_receive and
+ * link_next. */
 void link_await_rest(struct link *link);
 
 #endif

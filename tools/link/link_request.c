@@ -5,7 +5,7 @@
 
 int16_t link_request_version(enum api_key key)
 {
-    /* In this version of Produce the records are the last field, on which bench relies. */
+    /* bench relies on the records being the last field in this version of Produce. */
     static const int16_t versions[] = { [API_PRODUCE] = 8,
         [API_FETCH] = 11,
         [API_LIST_OFFSETS] = 2,
