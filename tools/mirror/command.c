@@ -127,7 +127,7 @@ static int mirror_open(struct mirror *mirror)
         code = copy_open_writer(mirror);
     if (!code)
         code = progress_load(mirror);
-    if (!code) /* new generations must be stored before the first copy, which may be aborted */
+    if (!code) /* store new map generations now: the first copy may be aborted */
         code = copy_commit(mirror);
     return code ? code : copy_start_reading(mirror);
 }

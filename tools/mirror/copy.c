@@ -42,7 +42,7 @@ static int write_failed(struct mirror *mirror, rd_kafka_resp_err_t error, const 
         return mirror_refuse(mirror, "another mirror of the same topics has taken over");
     mirror->refused = is_lasting(error);
     int code = session_failed(&mirror->writer, "writing to the target", error, text);
-    /* The mirror waits for a target with a full disk as for one that does not answer. */
+    /* Treat a target with a full disk like an unreachable one, so that the mirror waits. */
     return session_error_is_temporary(error) ? EXIT_UNREACHABLE : code;
 }
 
@@ -142,7 +142,7 @@ int copy_start_reading(struct mirror *mirror)
 
 void copy_close(struct mirror *mirror)
 {
-    if (mirror->in_transaction) { /* otherwise the next start or the target aborts it */
+    if (mirror->in_transaction) { /* if the abort fails, the next start or the target aborts */
         rd_kafka_error_t *error = rd_kafka_abort_transaction(mirror->writer.rk, ABORT_MS);
         if (error)
             rd_kafka_error_destroy(error);
@@ -286,7 +286,8 @@ bool copy_is_watermark(const rd_kafka_message_t *message)
            strcmp(name, SAVED_TASK_STATEMENT_HEADER) == 0;
 }
 
-/* Return the partition of a message, or NULL. `last` is that of the message before, or NULL. */
+/* Return the partition of a message, or NULL. `last`, the previous result or NULL, is tried
+ * first. */
 static struct mirror_partition *partition_of(
     const struct mirror *mirror, const rd_kafka_message_t *message, struct mirror_partition *last)
 {

@@ -37,15 +37,15 @@ void copy_map_done(struct copy_map *map);
 void copy_map_add(struct copy_map *map, struct offset_run run);
 /* Return the offsets after the last run, with the count 0. They are 0 if the map is empty. */
 struct offset_run copy_map_end(const struct copy_map *map);
-/* Return the target offset of the first copied record from the source offset `offset` on, or
- * `otherwise` if there is no such record. */
+/* Return the target offset of the first copied record whose source offset is at least `offset`.
+ * Returns `otherwise` if there is no such record. */
 int64_t copy_map_translate(const struct copy_map *map, int64_t offset, int64_t otherwise);
 
 /* Return `count` runs, from `first` on, as the member "runs" of a progress record. */
 json_t *copy_map_as_json(const struct copy_map *map, size_t first, size_t count);
-/* Take the runs of a progress record, in any order of the records. `back`: the record describes a
- * copy from the target to the source. Call copy_map_sort after the last record. Returns 0 or
- * -EBADMSG. */
+/* Add the runs of a progress record to the map; the records may come in any order. `back` means
+ * that the record describes a copy from the target to the source. Call copy_map_sort after the last
+ * record. Returns 0 or -EBADMSG. */
 int copy_map_read(struct copy_map *map, const json_t *record, bool back) MUST_CHECK;
 /* Order the runs that were read. Returns -EBADMSG if they contradict each other. */
 int copy_map_sort(struct copy_map *map) MUST_CHECK;

@@ -14,7 +14,7 @@ int groups_commit(
     return admin_check(&mirror->target.admin, failure);
 }
 
-/* Return the offsets of a group of the source in the copied topics, as offsets of the target. */
+/* Translate the offsets of a source group to target offsets, for the topics that are copied. */
 static rd_kafka_topic_partition_list_t *translate_offsets(
     const struct mirror *mirror, const rd_kafka_topic_partition_list_t *offsets)
 {
@@ -33,7 +33,8 @@ static rd_kafka_topic_partition_list_t *translate_offsets(
     return list;
 }
 
-/* Commit those of the offsets that the group of the target has not reached. */
+/* Commit the offsets that are ahead of the group's offsets at the target. If the group has members
+ * there, commit nothing and clear *equal. */
 static int advance_group(
     struct mirror *mirror, const char *group, rd_kafka_topic_partition_list_t *offsets, bool *equal)
 {

@@ -1,6 +1,7 @@
 /*
- * job_tasks.c - reads and writes the saved tasks of a processor. A broker that runs the processor
- * itself passes them over its control socket; a cluster has them in NAME.checkpoints.
+ * job_tasks.c - reads and writes the saved tasks of a processor. If a Millrace broker runs the
+ * processor, the saved tasks go through its control socket. On a Kafka cluster they are in the
+ * topic NAME.checkpoints.
  */
 #include <errno.h>
 

@@ -19,7 +19,7 @@ static void add_job(struct mirror *mirror, const char *name)
     mirror->jobs[mirror->job_count++] = (struct mirror_job){ .name = mem_strdup(name) };
 }
 
-/* Add the processor `name`, or the processors of the module if a broker knows one of this name. */
+/* Add the processor `name`. If a broker knows a module of this name, add its processors instead. */
 static int add_named(struct mirror *mirror, const char *name)
 {
     struct side *side = mirror->source.socket ? &mirror->source : &mirror->target;
@@ -176,7 +176,7 @@ static bool is_ahead(const struct job_tasks *one, const struct job_tasks *other)
     return false;
 }
 
-/* Clear *stopped unless the processor has been stopped at the source since jobs_look. */
+/* Clear *stopped if the processor was running at the source at any time since jobs_look. */
 static int check_source(struct mirror *mirror, const struct mirror_job *job, bool *stopped)
 {
     struct job_tasks now = { 0 };

@@ -1,9 +1,9 @@
 /*
  * mirror.h - what the files of `millrace mirror` share.
  *
- * The mirror keeps all its state in the two clusters. Each transaction of the target holds
- * copied records together with progress records (copy_map.h). After any error, the mirror closes
- * all clients and starts again from these, as it does after a crash.
+ * The mirror keeps all its state in the two clusters. Each transaction of the target holds copied
+ * records together with progress records (copy_map.h). After any error, the mirror closes all
+ * clients and starts again from the progress records, as it does after a crash.
  *
  * It works in rounds: check whether the processors have stopped, get the end offsets of the source,
  * and copy in one transaction. If the copy has reached these offsets, translate the offsets of
@@ -32,7 +32,7 @@ struct mirror_settings {
 struct side {
     const char *role; /* "source" or "target" */
     struct common common;
-    const char *socket;     /* of a broker that runs the processors itself; NULL: a cluster */
+    const char *socket;     /* control socket, if the broker runs the processors; otherwise NULL */
     struct session admin;   /* its end offsets include open transactions */
     struct session scanner; /* for side_scan */
     char *cluster_id;
@@ -55,7 +55,7 @@ struct mirror_partition {
 enum topic_role {
     TOPIC_NAMED,
     TOPIC_OF_JOB, /* an input or the dead-letter topic of a processor */
-    /* The tasks delete the records of these that they no longer need. */
+    /* In these two kinds of topics, the tasks delete the records that they no longer need. */
     TOPIC_REPARTITION,
     TOPIC_CHANGELOG,
 };
@@ -73,7 +73,7 @@ struct job_tasks {
     bool running;
     size_t count;
     struct out *encoded;      /* by number of the task; empty if it has never committed */
-    struct saved_task *saved; /* decoded from these; zeroed if it has never committed */
+    struct saved_task *saved; /* decoded from `encoded`; zeroed if the task has never committed */
 };
 
 /* A processor that is to be moved. */
@@ -85,7 +85,7 @@ struct mirror_job {
 struct mirror {
     const struct mirror_settings *settings;
     struct interrupt *interrupt;
-    json_t *notes; /* the messages that were printed, as keys; outlives this struct */
+    json_t *notes; /* the printed messages, as keys of an object; outlives this struct */
     struct side source, target;
     struct session reader, writer;
     rd_kafka_queue_t *queue; /* the records of all partitions of the source */
@@ -95,10 +95,10 @@ struct mirror {
     size_t job_count, job_capacity;
     int64_t batch_size; /* all topics of the target accept record batches of this size */
     bool in_transaction;
-    rd_kafka_resp_err_t delivery_error;       /* the first one */
+    rd_kafka_resp_err_t delivery_error;       /* the first error in a delivery report */
     const struct mirror_partition *disturbed; /* where a copy got an unexpected offset */
     bool jobs_moved;
-    bool refused;    /* starting again can't help */
+    bool refused;    /* the mirror must end: a restart would fail again */
     uint64_t copied; /* records in committed transactions */
 };
 
@@ -111,7 +111,7 @@ struct mirror {
 int mirror_refuse(struct mirror *mirror, const char *format, ...) PRINTF_LIKE(2, 3);
 /* Print a message on stderr, unless it was printed before. */
 void mirror_note(struct mirror *mirror, const char *format, ...) PRINTF_LIKE(2, 3);
-/* Print an event on stdout: `json`, which it releases, or the formatted line. */
+/* Print an event on stdout: `json` with --json, otherwise the formatted line. Releases `json`. */
 void mirror_report(const struct mirror *mirror, json_t *json, const char *format, ...)
     PRINTF_LIKE(3, 4);
 
@@ -119,8 +119,8 @@ void mirror_report(const struct mirror *mirror, json_t *json, const char *format
 
 int side_open(struct mirror *mirror, struct side *side) MUST_CHECK;
 void side_close(struct side *side);
-/* Open one more client. `presets` has keys and values, and ends with NULL. Takes `conf`, which is
- * from session_conf. */
+/* Open and connect a client. `presets` has alternating keys and values, and ends with NULL. Takes
+ * ownership of `conf`, which comes from session_conf. */
 int side_open_client(struct session *session, rd_kafka_type_t type, rd_kafka_conf_t *conf,
     const char *const *presets) MUST_CHECK;
 /* Open a consumer of committed records that reports the ends of partitions. */
@@ -132,7 +132,7 @@ struct scan {
     const char *topic;
     int32_t partition;
     int64_t from, to;
-    /* Take a record. Returns false to end the scan. */
+    /* Called for each record. Returns false to end the scan. */
     bool (*each)(void *context, const rd_kafka_message_t *message);
     void *context;
 };
@@ -144,7 +144,7 @@ int side_control(
 
 /* ---- topics.c: the topics to copy ------------------------------------------------------------ */
 
-/* Add a topic, unless it is there already. Not allowed after topics_prepare. */
+/* Add a topic, unless it is in the list already. Must not be called after topics_prepare. */
 void topics_add(struct mirror *mirror, struct bytes name, enum topic_role role);
 /* Return a partition of a topic that is copied, or NULL. */
 struct mirror_partition *topics_find(const struct mirror *mirror, struct bytes name, int32_t index);
@@ -153,8 +153,8 @@ struct mirror_partition *topics_next(
     const struct mirror *mirror, const struct mirror_partition *after);
 /* Find the partitions of the source, and create those that the target lacks. */
 int topics_prepare(struct mirror *mirror) MUST_CHECK;
-/* Create a topic at the target, or add partitions, so that it has `partitions`. A new one gets
- * those of the settings in `configs` that the target accepts. */
+/* Create a topic at the target, or add partitions, so that it has `partitions`. A new topic gets
+ * the settings in `configs`, except those that the target refuses. */
 int topics_ensure(
     struct mirror *mirror, const char *name, int32_t partitions, json_t *configs) MUST_CHECK;
 /* Add all partitions to a list, in the order of mirror_foreach. */
@@ -171,12 +171,12 @@ void topics_done(struct mirror *mirror);
 int progress_load(struct mirror *mirror) MUST_CHECK;
 /* Send the progress records of the open transaction. */
 int progress_send(struct mirror *mirror) MUST_CHECK;
-/* Refuse to write to a partition that has diverged. */
+/* Print that the target partition has records that the source lacks. Returns EXIT_FAILED. */
 int progress_refuse(struct mirror *mirror, const struct mirror_partition *partition);
 
 /* ---- copy.c: the transactions ---------------------------------------------------------------- */
 
-/* Open the producer. This ends the open transaction of an earlier mirror, and fences it. */
+/* Open the producer. This fences an earlier mirror, and ends that mirror's open transaction. */
 int copy_open_writer(struct mirror *mirror) MUST_CHECK;
 int copy_start_reading(struct mirror *mirror) MUST_CHECK;
 /* Copy records for a short time, and commit them. With `hurry`, stops at the partitions' `end`. */
@@ -200,8 +200,8 @@ int groups_commit(struct mirror *mirror, const char *group,
 
 /* ---- job_tasks.c: saved tasks in a broker or on a cluster ------------------------------------ */
 
-/* Fill an empty struct. With `unless_running`, a running processor may get no tasks. The caller
- * always calls job_tasks_done. */
+/* Read the saved tasks of the processor `name` into the empty `tasks`. With `unless_running`, the
+ * tasks of a running processor may be left out. The caller always calls job_tasks_done. */
 int job_tasks_read(struct mirror *mirror, struct side *side, const char *name, bool unless_running,
     struct job_tasks *tasks) MUST_CHECK;
 /* Replace the tasks at the target by tasks->saved. */
@@ -218,8 +218,8 @@ int job_tasks_ask(struct side *side, const char *name, json_t **ret) MUST_CHECK;
 int jobs_open(struct mirror *mirror) MUST_CHECK;
 /* Read the tasks at the source. Call it before topics_ask_ends. */
 int jobs_look(struct mirror *mirror) MUST_CHECK;
-/* Move the processors if all of them have been stopped since jobs_look, and set jobs_moved. All
- * partitions must be at their `end`. */
+/* Move the processors if none of them has run since jobs_look, and set jobs_moved. All partitions
+ * must be copied up to their `end`. */
 int jobs_move(struct mirror *mirror) MUST_CHECK;
 void jobs_done(struct mirror *mirror);
 

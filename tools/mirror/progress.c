@@ -1,9 +1,10 @@
 /*
  * progress.c - reads and writes the progress records, and finds where each partition continues.
  *
- * The target's topic millrace.mirror describes the copies from the source, and the source's topic
- * those that came from the target. Together they are one map for both directions. A copy continues
- * after the last record that both sides have, if the target has no other record after it.
+ * The target's topic millrace.mirror describes the copies from the source, and the same topic at
+ * the source describes the copies from the target. Together they are one map for both directions. A
+ * copy continues after the last record that both sides have, if the target has no other record
+ * after it.
  */
 #include "tools/mirror/mirror.h"
 
@@ -139,7 +140,7 @@ static int resume_partition(struct mirror *mirror, struct mirror_partition *part
     partition->next = end.source > source.low ? end.source : source.low;
     partition->target_next = partition->diverged ? scan.from : target.high;
     partition->target_delivered = partition->target_next;
-    /* One offset can be the marker of a transaction. */
+    /* A gap of one offset is not reported: it can be a transaction marker. */
     if (partition->map.count && source.low > end.source + 1 &&
         partition->topic->role < TOPIC_REPARTITION)
         mirror_note(mirror,

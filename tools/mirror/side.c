@@ -102,7 +102,8 @@ int side_partitions(struct side *side, const char *topic, int32_t *ret)
     return EXIT_DONE;
 }
 
-/* Wait a little for a scan that makes no progress. Fails if the cluster does not answer. */
+/* Check on a scan that makes no progress: every NOTE_AFTER_MS, test the connection and note the
+ * wait. Fails if the cluster does not answer. */
 static int wait_for_scan(
     struct mirror *mirror, struct side *side, const struct scan *scan, int64_t *since_ms)
 {

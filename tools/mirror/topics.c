@@ -71,7 +71,7 @@ void topics_done(struct mirror *mirror)
 
 /* ---- creating topics ------------------------------------------------------------------------- */
 
-/* Remove the settings that the target refuses, and name them. */
+/* Remove the settings that the target refuses from `configs`, and print a note for each. */
 static int remove_refused(
     struct mirror *mirror, const char *name, int32_t partitions, json_t *configs)
 {
@@ -166,7 +166,7 @@ static void adapt_configs(struct mirror *mirror, const struct mirror_topic *topi
                 "-1", "retention.bytes", "-1", "delete.retention.ms", "3153600000000"));
 }
 
-/* Check the settings that apply at the target, and lower batch_size to its limit. */
+/* Check a topic's settings at the target, and lower mirror->batch_size to its max.message.bytes. */
 static int check_configs(struct mirror *mirror, const char *name)
 {
     json_t *own = json_object(), *all = json_object();
@@ -199,7 +199,7 @@ static int prepare_target(struct mirror *mirror, const struct mirror_topic *topi
     return code ? code : check_configs(mirror, topic->name);
 }
 
-/* Return whether the records of a topic have offsets that mean nothing in another cluster. */
+/* Return whether a topic's records contain offsets, which mean nothing in another cluster. */
 static bool has_offsets(const char *name)
 {
     return strcmp(name, MIRROR_PROGRESS_TOPIC) == 0 || strcmp(name, "__consumer_offsets") == 0 ||
