@@ -1,5 +1,5 @@
 /*
- * access.h - returns whether the client of a request may perform an operation on a resource.
+ * access.h - checks whether the client of a request may perform an operation on a resource.
  *
  * A handler calls these functions before it reads or changes the resource, and responds to a
  * refusal with the error code of Kafka's handler. Without an authorizer every client may perform
@@ -37,15 +37,15 @@ bool request_may(
     const struct request *request, int32_t operation, enum access_type type, struct bytes name);
 /* Return whether the client may perform an operation on the cluster. */
 bool request_may_on_cluster(const struct request *request, int32_t operation);
-/* Like the two functions above, but without logging. */
+/* Like request_may and request_may_on_cluster, but without logging. */
 bool request_may_quietly(
     const struct request *request, int32_t operation, enum access_type type, struct bytes name);
 bool request_may_on_cluster_quietly(const struct request *request, int32_t operation);
-/* Return whether the client may perform an operation on at least one resource of a type, which need
- * not exist. */
+/* Return whether the client may perform an operation on at least one resource of a type. The
+ * resource does not have to exist. */
 bool request_may_on_any(const struct request *request, int32_t operation, enum access_type type);
-/* Return the operations that the client may perform on a resource, as bits: the "authorized
- * operations" of responses. */
+/* Return the operations that the client may perform on a resource, as OPERATION_* bits. Responses
+ * report this value as "authorized operations". */
 int32_t request_operations(const struct request *request, enum access_type type, struct bytes name);
 /* Return the operations that the client may perform on the cluster. */
 int32_t request_operations_on_cluster(const struct request *request);

@@ -1,13 +1,14 @@
 /*
  * acl_operation.h - the bits of "authorized operations": 1 << (code of Kafka's AclOperation).
  *
- * The sets have all operations of a resource, as Kafka returns them without an authorizer.
+ * Each OPERATIONS_* set has all operations of one resource type. Kafka returns these sets if it has
+ * no authorizer.
  */
 #ifndef BROKER_REQUEST_ACL_OPERATION_H
 #define BROKER_REQUEST_ACL_OPERATION_H
 
 enum {
-    OPERATION_ALL = 1 << 2, /* only in rules */
+    OPERATION_ALL = 1 << 2, /* used only in access rules */
     OPERATION_READ = 1 << 3,
     OPERATION_WRITE = 1 << 4,
     OPERATION_CREATE = 1 << 5,

@@ -15,10 +15,10 @@ struct request;
 
 /* Names, message tables and version ranges come from the schema (api_schema_find in
  * protocol/kafka/messages.h). The schema has two ranges for each API: the versions that are served,
- * and those that ApiVersions lists. They differ if clients need it: Produce also lists version 0,
- * which is not served, because librdkafka up to 2.11.0 silently stops compressing without it
- * (KAFKA-18659). A request with a version that is not served closes the connection, as in Kafka.
- * Only ApiVersions returns an error instead (KIP-511). */
+ * and those that ApiVersions lists. The ranges differ where clients need that. Produce version 0 is
+ * listed but not served, because librdkafka up to 2.11.0 silently stops compressing if version 0 is
+ * missing (KAFKA-18659). A request with a version that is not served closes the connection, as in
+ * Kafka. Only ApiVersions returns an error instead (KIP-511). */
 struct api {
     int16_t key;
     void (*handle)(struct request *request);

@@ -1,6 +1,6 @@
 /*
- * broker.h - a running broker: the struct that owns all its parts, its start, its end, and one turn
- * of the event loop.
+ * broker.h - the struct that owns all parts of a running broker, and the functions that start the
+ * broker, stop it, and run one turn of the event loop.
  *
  * The broker does not use sockets or libuv. The caller provides the platform (clock, disk, timers,
  * random numbers), passes received bytes to connection_received, and sends the output of each
@@ -48,7 +48,7 @@ struct workers;
 struct broker {
     struct platform *platform;
     struct workers *workers;
-    const mr_module *const *modules;    /* processors that are functions of the program, or NULL */
+    const mr_module *const *modules;    /* processors linked into the program, or NULL */
     const struct broker_config *config; /* the current values (dynamic_config.h) */
     struct dynamic_config *dynamic_config;
     struct storage *storage;
@@ -82,7 +82,8 @@ struct broker {
     struct list memory_waiters;   /* struct connection: waiting for memory (memory.h) */
     struct list response_waiters; /* struct response_waiter: waiting for memory (memory.h) */
     struct list parked;           /* struct request: waiting for space in the write-ahead log */
-    /* While quotas exist: the request whose handler is running and its start time; else NULL. */
+    /* The request whose handler is running, or NULL. Set only while quotas exist. handled_ns is the
+     * time at which the handler started. */
     struct request *handled;
     int64_t handled_ns;
     bool space; /* the write-ahead log has space again: resume `parked` */
@@ -133,9 +134,9 @@ int broker_open(struct broker **ret_broker, const struct broker_config *config,
 void broker_close(struct broker *broker, void (*done)(void *context, int status), void *context);
 /* Free everything, after all connections were destroyed. */
 void broker_destroy(struct broker *broker);
-/* Resume requests and connections that waited, then start the group commit. Call it once per turn
- * of the event loop, after all input was handled. Before broker_turn returns, each connection that
- * has responses to send calls transport.wants_output. */
+/* Resume requests and connections that waited, then start the group commit. Call this function once
+ * per turn of the event loop, after all input was handled. Before broker_turn returns, each
+ * connection that has responses to send calls transport.wants_output. */
 void broker_turn(struct broker *broker);
 
 #endif

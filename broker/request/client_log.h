@@ -52,24 +52,25 @@ void broker_log_login(struct broker *broker, const char *format, ...) PRINTF_LIK
 
 /* Return whether one more line of this kind may be logged in this second, and count it. */
 bool audit_has_room(struct broker *broker, enum client_log_kind kind);
-/* Like audit_has_room, for an event that may repeat: also returns false if one with this hash was
- * logged less than `repeat_ms` ago. */
+/* Like audit_has_room, for an event that may repeat. Also returns false if an event with the same
+ * hash was logged less than `repeat_ms` ago. */
 bool audit_has_room_for(
     struct broker *broker, enum client_log_kind kind, uint64_t hash, int64_t repeat_ms);
 /* Begin a line with the client of a request: `audit: "User:ada" at 127.0.0.1:50123 `. */
 void audit_begin(struct out *line, const struct request *request);
-/* Append a text from a client in quotation marks. Quotation marks in it are escaped, so that it
- * cannot look like the rest of the line; a long text is cut. */
+/* Append text that came from a client, in quotation marks. Quotation marks inside the text are
+ * escaped, so that a client cannot forge the rest of the line. Long text is truncated. */
 void audit_quote(struct out *line, struct bytes text);
 /* Log the line, and free its memory. */
 void audit_end(struct broker *broker, enum client_log_kind kind, struct out *line);
 
 /* Log what an administrative request has changed. request.c calls this for every request that has a
- * response. `answered` is false if the connection closes before the response is complete, so it is
- * not known whether everything was changed. The function is in authorization/audit_changes.c. */
+ * response. `answered` is false if the connection closes before the response is complete. In that
+ * case it is unknown whether all changes were made. The function is in
+ * authorization/audit_changes.c. */
 void audit_changes(const struct request *request, bool answered);
 
-/* Log the number of lines that were only counted since the last call, if there were any. */
+/* Log how many lines were suppressed since the last call, if any. */
 void client_log_flush(struct broker *broker);
 
 #endif

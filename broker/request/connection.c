@@ -47,8 +47,8 @@ enum {
      * memory. */
     STALL_RATE = 16 * 1024,
 };
-/* How long connection_close_if_stalled waits for a client to read more of its responses, and how
- * long it waits before it compares the rate of a large frame with STALL_RATE. */
+/* The grace period of connection_close_if_stalled. A client has this long to read more of its
+ * responses. A large frame is checked against STALL_RATE only after this time. */
 static const int64_t stall_ns = INT64_C(10) * 1000 * CLOCK_NS_PER_MS;
 /* Used instead of stall_ns for clients that do not read their responses, if other connections wait
  * for memory. */
@@ -83,8 +83,8 @@ bool connection_idle(const struct connection *connection)
     return connection->request_count == 0 && connection->unsent == 0;
 }
 
-/* Return the earlier of `at` and the end of a limit that begins at `start`. A limit below 0 never
- * ends. */
+/* Return the earlier of `at` and the time `limit_ms` after `start`. A negative `limit_ms` means no
+ * limit. */
 static int64_t earlier_end(int64_t at, int64_t start, int64_t limit_ms)
 {
     if (limit_ms < 0)
@@ -93,8 +93,8 @@ static int64_t earlier_end(int64_t at, int64_t start, int64_t limit_ms)
     return end < at ? end : at;
 }
 
-/* Return when the connection must be closed because it was idle, or because its first request or
- * its login has not arrived in time; INT64_MAX: never. */
+/* Return the time at which the connection times out, or INT64_MAX for never. There are time limits
+ * for being idle, for sending the first request, and for logging in. */
 static int64_t idle_deadline(const struct connection *connection)
 {
     const struct broker_config *config = connection->broker->config;
@@ -252,8 +252,8 @@ void connection_destroy(struct connection *connection)
 
 /* ---- input ---- */
 
-/* Return whether the connection has reached one of its own limits. It is resumed when a request
- * ends or a response is sent. */
+/* Return whether a per-connection limit stops the handling of requests. The connection is resumed
+ * when a request ends or a response is sent. */
 static bool at_own_limit(const struct connection *connection)
 {
     const struct broker *broker = connection->broker;
@@ -267,8 +267,8 @@ static bool at_own_limit(const struct connection *connection)
                broker->memory.responses >= (size_t)config->responses_bytes_max);
 }
 
-/* Return whether the requests of all connections use too much memory for another one. For a
- * connection without requests in flight, the limit is twice as high. */
+/* Return whether the requests of all connections use so much memory that no further request may be
+ * handled. For a connection without requests in flight, the limit is twice as high. */
 static bool lacks_request_memory(const struct connection *connection)
 {
     const struct broker *broker = connection->broker;
@@ -504,8 +504,9 @@ static void count_queued(struct connection *connection, size_t text, size_t reco
     connection->transport->wants_output(connection->transport);
 }
 
-/* Count the time that the request took, and its errors. `now`: the present time, or 0 to read the
- * clock. It is read once per turn of the event loop, which is exact enough. */
+/* Add the duration and the errors of a request to the metrics. `now` is the current time, or 0 if
+ * the caller does not know it. Then the clock is read at most once per turn of the event loop,
+ * which is exact enough. */
 static void count_response(const struct request *request, int64_t now)
 {
     struct traffic *traffic = &request->broker->traffic;

@@ -72,14 +72,14 @@ void connection_destroy(struct connection *connection);
 /* Return memory for the next bytes from the socket, valid until connection_received is called.
  * *ret_len is 0 if the connection is paused or has failed. */
 void connection_reserve(struct connection *connection, uint8_t **ret_data, size_t *ret_len);
-/* Handle `len` bytes that were written to the memory of connection_reserve. Returns -errno after an
- * error, which is already logged: close the transport. */
+/* Handle `len` bytes that were written to the memory from connection_reserve. Returns -errno after
+ * logging an error; the caller must then close the transport. */
 int connection_received(struct connection *connection, size_t len) MUST_CHECK;
 /* Return the minimum number of bytes still missing from the next request. Returns 0 while the
  * connection is paused or its client has not logged in. */
 size_t connection_missing_input(const struct connection *connection);
-/* For tests: pass bytes to the connection as a socket does, until it is paused. *ret_taken is the
- * number of bytes that the connection has accepted. */
+/* For tests: pass bytes to the connection as a socket does, until the connection is paused.
+ * *ret_taken is the number of bytes that the connection has accepted. */
 int connection_input(
     struct connection *connection, const void *data, size_t len, size_t *ret_taken) MUST_CHECK;
 
@@ -87,9 +87,9 @@ int connection_input(
  * number of pieces; 0: there is nothing to send. If the transport has `file_ranges`, the last piece
  * can be in a file. Then its iov_base is NULL. */
 int connection_output(struct connection *connection, struct iovec *iov, int iov_max);
-/* Return the file descriptor and the position of the first piece, which must be in a file. */
+/* Return the file descriptor of the first piece of the output, and set *ret_position to the piece's
+ * position in the file. Call this function only if that piece is in a file. */
 int connection_output_file(const struct connection *connection, uint64_t *ret_position);
-/* Return `file_ranges` of the transport. */
 struct file_ranges *connection_file_ranges(const struct connection *connection);
 /* Remove the first `len` bytes of the output, because the socket has sent them. */
 void connection_sent(struct connection *connection, size_t len);
@@ -99,7 +99,7 @@ bool connection_idle(const struct connection *connection);
 /* Stop reading and handling requests for `ms`, because the client is over a quota. */
 void connection_throttle(struct connection *connection, int32_t ms);
 
-/* Handle input that had to wait because of a limit, or close the connection if it has failed.
+/* Handle input that had to wait because of a limit. If the connection has failed, close it instead.
  * Called by broker_turn. */
 void connection_resume(struct connection *connection);
 

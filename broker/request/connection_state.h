@@ -50,8 +50,8 @@ struct connection {
     /* Unsent bytes of `output` alone, without the externals; counted in
      * broker->memory.responses. */
     size_t text_unsent;
-    /* Bytes since the connection was created: sent_total were sent, queued_total were sent or must
-     * still be sent. */
+    /* Byte counts since the connection was created. sent_total counts the bytes that were sent;
+     * queued_total also includes the bytes that still wait to be sent. */
     uint64_t sent_total, queued_total;
     struct held_buffer *held; /* sorted by position; those before held_first are released */
     size_t held_first, held_count, held_capacity;
@@ -60,7 +60,7 @@ struct connection {
     struct timer throttle; /* set: the client is over a quota, and its requests wait */
     int64_t throttled_until_ns;
     bool has_request; /* a complete request has arrived */
-    /* when the connection was created; the time limit of the first request begins then */
+    /* when the connection was created; the time limit for the first request counts from here */
     int64_t created_ns;
     int64_t active_ns; /* when bytes were last received or sent */
     int64_t sent_ns;   /* when bytes were last sent, or the first unsent byte was added */
@@ -70,7 +70,7 @@ struct connection {
 /* ---- request.c, called by connection.c ---- */
 
 /* Decode the request in the frame, and call its handler. Takes over the frame's reference to its
- * buffer. Returns -errno after an error, which is already logged: close the connection. */
+ * buffer. Returns -errno after logging an error; the caller must then close the connection. */
 int request_create(struct connection *connection, struct frame *frame) MUST_CHECK;
 /* Free a request after its response was written to the output, or if it has no response. The
  * connection takes over the buffers that the response holds. */
@@ -89,8 +89,8 @@ void connection_advance(struct connection *connection);
 /* Keep a buffer until all bytes that are in the output now are sent. Takes over the caller's
  * reference. Until then the buffer counts as memory for responses. */
 void connection_hold(struct connection *connection, struct buffer *buffer);
-/* Close the connection in the next turn of the event loop, and log the reason; NULL: log nothing.
- * Only the first call has an effect. */
+/* Close the connection in the next turn of the event loop, and log `reason` unless it is NULL. Only
+ * the first call has an effect. */
 void connection_fail(struct connection *connection, const char *reason);
 /* Resume the connection in the next turn of the event loop (connection_resume). */
 void connection_set_runnable(struct connection *connection);

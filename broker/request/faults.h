@@ -20,11 +20,11 @@ struct faults {
 };
 
 /* Drop the next `times` requests of an API, or their responses, by closing their connections.
- * Replaces an earlier fault of the same kind. Returns 0; -ENOENT: the broker serves no API with
- * this name; -ENOSPC: there are FAULTS_MAX others. */
+ * Replaces an earlier fault of the same kind. Returns -ENOENT if the broker serves no API with this
+ * name, and -ENOSPC if FAULTS_MAX other faults exist. */
 int fault_add(struct broker *broker, const char *api, bool response, uint32_t times);
-/* Close the connection if a fault applies to this request or, with `response`, to its response.
- * Returns whether it did. */
+/* Close the connection if a fault applies to this request. If `response` is true, look for a fault
+ * that drops the response instead. Returns true if a fault applied. */
 bool fault_happens(struct request *request, bool response);
 
 #endif

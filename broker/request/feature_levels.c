@@ -6,7 +6,7 @@
 enum { EPOCH = 3 };
 
 static const struct feature table[] = {
-    /* Which replicas may become leader (KIP-966). It is off, because there is only one replica. */
+    /* Eligible leader replicas (KIP-966). The feature is off, because there is only one replica. */
     { "eligible.leader.replicas.version", 0, 1, 0 },
     /* Level 1: consumer groups of KIP-848. */
     { "group.version", 0, 1, 1 },

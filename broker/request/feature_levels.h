@@ -21,8 +21,8 @@ struct feature {
 const struct feature *features(size_t *ret_count);
 /* Return the feature, or NULL if Kafka has no feature of this name. */
 const struct feature *feature_find(struct bytes name);
-/* Return the epoch of the levels. A change of a level must raise EPOCH in feature_levels.c: a
- * client that has several responses uses the one with the highest epoch. */
+/* Return the epoch of the feature levels. Raise EPOCH in feature_levels.c whenever you change a
+ * level, because a client that has several responses uses the one with the highest epoch. */
 int64_t features_epoch(void);
 
 #endif

@@ -14,8 +14,8 @@ bool internal_topic_show(struct broker *broker, struct bytes name)
     return broker->internal_rows.show(broker->internal_topics, name);
 }
 
-/* Remove the first code point of a UTF-8 text and return it. A byte that is no valid UTF-8 counts
- * as a code point of its own. */
+/* Remove the first code point from a UTF-8 text, and return the code point. A byte that is not
+ * valid UTF-8 counts as one code point. */
 static uint32_t point_take(struct bytes *text)
 {
     uint8_t first = text->data[0];

@@ -4,8 +4,9 @@
  *
  * Delete such a row only with internal_row_delete, which leaves a tombstone in place of its record.
  *
- * The folder internal_topics/ generates the records. It includes headers of the coordinators, so
- * the coordinators call it through the table of functions in broker->internal_rows.
+ * The folder internal_topics/ generates the records. That folder includes headers of the
+ * coordinators. To avoid a dependency cycle, the coordinators call it through the function table
+ * broker->internal_rows.
  */
 #ifndef BROKER_REQUEST_INTERNAL_ROWS_H
 #define BROKER_REQUEST_INTERNAL_ROWS_H
@@ -23,7 +24,7 @@ enum {
     /* Partitions of an internal topic: Kafka's default for offsets.topic.num.partitions and
      * transaction.state.log.num.partitions. */
     INTERNAL_TOPIC_PARTITIONS = 50,
-    /* Upper bound of the bytes that a deletion adds to a write batch, besides twice its key. */
+    /* Deleting a row adds at most this many bytes to a write batch, plus twice the key's size. */
     INTERNAL_ROW_DELETION_COST = 416,
     /* Bytes of memory that an internal topic needs for each of its rows. */
     INTERNAL_ROW_MEMORY = 64,

@@ -47,7 +47,7 @@ static const char *refuses_in_exchange(const struct login *login, int16_t api_ke
         return "the mechanism cannot change when a client logs in again";
     if (api_key == API_SASL_AUTHENTICATE || api_key == API_SASL_HANDSHAKE ||
         api_key == API_API_VERSIONS)
-        return NULL; /* the handlers of the last two call login_fail_order */
+        return NULL; /* SaslHandshake and ApiVersions then fail in login_fail_order */
     return login->refused ? "a request after a refused token"
                           : "a request in the middle of a login";
 }

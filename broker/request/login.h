@@ -6,13 +6,13 @@
  *     [ApiVersions]  SaslHandshake  SaslAuthenticate...  any requests
  *                          ^-------------------------------'  if the login can expire
  *
- * An ApiVersions that has failed may be repeated. Any other order closes the connection; between
- * SaslHandshake and the end of the login, these two requests are first answered with
- * ILLEGAL_SASL_STATE. A client logs in again at most once a second, with the same mechanism.
+ * An ApiVersions that has failed may be repeated. Any other order closes the connection. An
+ * ApiVersions or SaslHandshake in the middle of a login first gets the error ILLEGAL_SASL_STATE. A
+ * client logs in again at most once a second, with the same mechanism.
  *
- * Until the first login has succeeded, frames have at most LOGIN_FRAME_MAX bytes, a client may send
- * LOGIN_REQUESTS_MAX requests, and it has connections.login.max.ms. So it takes at most
- * LOGIN_MEMORY_MAX bytes of memory.
+ * Until the first login has succeeded, a client may send at most LOGIN_REQUESTS_MAX requests of at
+ * most LOGIN_FRAME_MAX bytes each. It must log in within connections.login.max.ms. So such a client
+ * uses at most LOGIN_MEMORY_MAX bytes of memory.
  */
 #ifndef BROKER_REQUEST_LOGIN_H
 #define BROKER_REQUEST_LOGIN_H
@@ -50,21 +50,24 @@ struct login {
 
 /* Start the login of a new connection, if its listener has SASL. */
 void login_begin(struct connection *connection);
-/* Return NULL if the connection may send a request of this API now, else the reason for the log. */
+/* Return NULL if the connection may send a request of this API now. Otherwise return the reason for
+ * the refusal, as text for the log. */
 const char *login_refuses(struct connection *connection, int16_t api_key);
 /* Return whether the client must still log in. */
 bool login_is_pending(const struct connection *connection);
 /* Return whether a client may re-authenticate now. If so, its next attempt is allowed only a second
  * later. */
 bool login_begin_renewal(struct connection *connection);
-/* Complete the login as this user, allowing all requests. `session_ms` 0: it never expires. */
+/* Complete the login as user `name`, and allow all requests. If `session_ms` is 0, the login never
+ * expires. */
 void login_succeed(struct connection *connection, const char *name, int64_t session_ms);
-/* Handle no more input. Finish the request after connection.failed.authentication.delay.ms, and
- * close the connection when the responses are sent. */
+/* Fail the login, and handle no more input. The request is finished after
+ * connection.failed.authentication.delay.ms, and the connection is closed when its responses are
+ * sent. */
 void login_fail(struct request *request);
 /* Fail the login because this request came where SaslAuthenticate was expected. */
 void login_fail_order(struct request *request, int16_t *ret_error_code);
-/* Free the exchange, if there is one. */
+/* Free the state of the SASL exchange, if one is in progress. */
 void login_end_exchange(struct connection *connection);
 
 #endif

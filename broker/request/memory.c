@@ -31,7 +31,8 @@ static bool oversized_is_due(const struct broker *broker)
         connection_arriving_size(container_of_const(first, struct connection, memory_link)));
 }
 
-/* Return how much of a share requests and responses of normal size may use now. */
+/* Return how many bytes of `share` are available now to requests and responses that are not
+ * oversized. */
 static size_t share_now(const struct broker *broker, int64_t share)
 {
     return (size_t)(oversized_is_due(broker) ? share / 4 : share);
@@ -173,8 +174,8 @@ static void resume_memory_waiters(struct broker *broker)
     }
 }
 
-/* Call the waiters for which there is memory, each at most once. A waiter whose batch does not fit
- * yet waits for a later turn of the event loop, after the waiters that this call did not reach. */
+/* Call each waiter for which there is memory, at most once. A waiter whose batch does not fit yet
+ * moves to the end of the queue, and is tried again in a later turn of the event loop. */
 static void call_response_waiters(struct broker *broker)
 {
     struct list waiting, *node;

@@ -12,7 +12,7 @@
  *
  * One request, or one record batch of a response, may be larger than its share. It is called
  * oversized and is counted separately. While an oversized request or batch is in memory or waits
- * for memory, all others may use only a quarter of their shares.
+ * for memory, all other requests and responses may use only a quarter of their shares.
  */
 #ifndef BROKER_REQUEST_MEMORY_H
 #define BROKER_REQUEST_MEMORY_H
@@ -36,10 +36,10 @@ void broker_frame_take(struct broker *broker, size_t size);
 void broker_frame_give(struct broker *broker, size_t size);
 
 /* Return how many bytes a Fetch may add to its response now. The result is 0 if three quarters of
- * the share of responses are in use: then wait with broker_response_wait. */
+ * the share of responses are in use: the caller must then wait with broker_response_wait. */
 size_t broker_response_room(const struct broker *broker);
-/* Return how many bytes a small response may have, if its client has read all earlier responses:
- * what is left of the whole share, but at most RESPONSE_SMALL_MAX. */
+/* Return how many bytes a small response may have: the free part of the whole response share, but
+ * at most RESPONSE_SMALL_MAX. This applies only to clients that have read all earlier responses. */
 size_t broker_response_small_room(const struct broker *broker);
 void broker_response_take(struct broker *broker, size_t size);
 void broker_response_give(struct broker *broker, size_t size);

@@ -283,8 +283,8 @@ int request_create(struct connection *connection, struct frame *frame)
         return status;
     }
     /* Count the memory that the handler has allocated. `request` may be freed already, if the
-     * handler has ended it. So use the last request in the list: it is this one, or an older one,
-     * for which counting again does no harm. */
+     * handler has ended it. So use the last request in the list. That is either `request` or an
+     * older request, and counting an older request again does no harm. */
     if (!list_empty(&connection->requests))
         request_count_cost(list_entry(connection->requests.prev, struct request, link));
     return connection->failed ? -ECONNABORTED : 0;

@@ -55,8 +55,8 @@ struct request {
     void *body;             /* the decoded request, such as struct fetch_request */
     void *response;         /* such as struct fetch_response; the handler fills it */
     void *state;            /* for the handler's use */
-    int32_t mutations;      /* partitions that count for the quota controller_mutation_rate */
-    int32_t throttle_ms; /* the client is over a quota: do not read its connection for this time */
+    int32_t mutations;      /* partitions charged to the quota controller_mutation_rate */
+    int32_t throttle_ms;    /* how long to stop reading the connection because of a quota */
     void (*cancel)(struct request *request);
     struct commit *commit; /* private to commit.c: the commit that will finish the request */
 
@@ -91,9 +91,8 @@ void request_drop(struct request *request);
  * then. `reason` is logged with the peer's address, once per connection. */
 void request_fail(struct request *request, const char *reason);
 
-/* Delay the response until this position in the write-ahead log is durable, because the response
- * shows a change that was written there. If a handler calls this several times, the highest
- * position counts. */
+/* Delay the response until the write-ahead log is durable up to `lsn`. Use this when the response
+ * shows a change that was written at `lsn`. After several calls, the highest `lsn` counts. */
 void request_depends(struct request *request, uint64_t lsn);
 /* Hold the buffer until the response is sent, because the response points into it. Takes over the
  * caller's reference. */
@@ -111,8 +110,8 @@ int64_t request_busy_ns(const struct request *request);
 struct request *request_before(const struct request *request);
 struct request *request_after(const struct request *request);
 
-/* Return whether the socket has sent all earlier responses, which shows that the client reads
- * them. */
+/* Return whether the socket has sent all earlier responses. If so, the client is reading its
+ * responses. */
 bool request_client_reads(const struct request *request);
 
 /* Return the host and port that the listener of this request advertises. */

@@ -11,7 +11,7 @@
 #include "broker/request/request.h"
 #include "protocol/kafka/codec.h"
 
-/* Return an array of `count` elements with default values. NULL: the request has failed. */
+/* Return an array of `count` elements with default values, or NULL if the request has failed. */
 void *response_array(
     struct request *request, const struct struct_table *table, int32_t count) MUST_CHECK;
 /* A long array whose elements are encoded one by one (struct encoded_array), because a struct for
@@ -19,21 +19,21 @@ void *response_array(
 struct response_elements {
     struct buffer *buffer; /* the buffer that is being filled; the response holds a reference */
 };
-/* Encode one element. Returns its bytes, which are valid until they are sent. Null: the request has
- * failed. */
+/* Encode one element and return its bytes, which stay valid until they are sent. The result's data
+ * is NULL if the request has failed. */
 struct records response_element(struct request *request, struct response_elements *elements,
     const struct struct_table *table, const void *element) MUST_CHECK;
 /* Return an error message, formatted as by printf, in the arena's memory. If the arena is full,
  * returns null but does not call request_fail: the response is sent without the message. */
 struct bytes response_text(struct request *request, const char *format, ...) PRINTF_LIKE(2, 3);
-/* Return a NUL-terminated copy of `text`. NULL: the request has failed. */
+/* Return a NUL-terminated copy of `text`, or NULL if the request has failed. */
 char *response_strdup(struct request *request, struct bytes text) MUST_CHECK;
 /* Return error_text() of a Kafka error code as bytes. */
 struct bytes response_error_text(int16_t code);
 
 /* Return the topic with this name, or with this id if `name` is null. Returns NULL if there is no
- * such topic. The response waits until the newest change of the topic is durable. Without a topic,
- * it waits until the newest deletion of any topic is durable. */
+ * such topic. Also delays the response until the newest change of the topic is durable. If the
+ * topic does not exist, the response waits until the newest deletion of any topic is durable. */
 struct topic *response_topic(struct request *request, struct bytes name, const struct uuid *id);
 
 #endif

@@ -42,12 +42,12 @@ struct name_set {
  * reached. */
 int name_set_init(struct name_set *set, struct arena *arena, size_t count_max, uint64_t seed,
     bool folded) MUST_CHECK;
-/* Add a key with its number, and return true. If the set already has an equal key, return false,
- * and set `ret_key` and `ret_number` to that key and its number. `ret_key` may be NULL. */
+/* Add a key with the value `number`, and return true. If the set already has an equal key, return
+ * false, and set *ret_key and *ret_number to the existing entry. `ret_key` may be NULL. */
 bool name_set_add(struct name_set *set, struct bytes key, int32_t number, int32_t *ret_number,
     struct bytes *ret_key);
-/* Return the number of the key, or -1 if the set does not have it. Sets `ret_key`, if it is not
- * NULL, to the equal key in the set. */
+/* Return the number stored with `key`, or -1 if the key is not in the set. Unless `ret_key` is
+ * NULL, set *ret_key to the key as it is stored in the set. */
 int32_t name_set_find(const struct name_set *set, struct bytes key, struct bytes *ret_key);
 
 #endif

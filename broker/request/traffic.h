@@ -2,7 +2,8 @@
  * traffic.h - counts requests, errors, and the records and bytes of each topic, for the metrics
  * (broker/metrics/metrics.h).
  *
- * The counters are plain integers of the event loop's thread. They start at 0 with the process.
+ * The counters are not atomic, because only the event loop's thread uses them. They are 0 when the
+ * process starts.
  */
 #ifndef BROKER_REQUEST_TRAFFIC_H
 #define BROKER_REQUEST_TRAFFIC_H
@@ -46,11 +47,13 @@ static inline void traffic_count_error(struct traffic *traffic, int16_t code)
         traffic->errors[code + 1]++;
 }
 /* Count the codes in all ErrorCode fields of a response, except in arrays that are already encoded.
- * Produce and Fetch count their own errors, which is faster. */
+ * The handlers of Produce and Fetch do not use this function; they count errors directly, which is
+ * faster. */
 void traffic_count_errors(
     struct traffic *traffic, const struct message *message, int16_t version, const void *response);
 
-/* Return the entry of the topic, which is valid until the next call. The topic must exist. */
+/* Return the counters of a topic. The pointer is valid until the next call. The topic must
+ * exist. */
 struct topic_traffic *traffic_topic(struct broker *broker, const struct uuid *topic);
 /* Return the entry of the topic, or NULL if clients have not used the topic. */
 const struct topic_traffic *traffic_find_topic(
