@@ -18,20 +18,20 @@ struct commit {
     struct write_batch writes;
     struct broker *broker;
     struct request *request; /* the request that waits for the commit, or NULL */
-    /* If set, it is called instead of request_finish, and the handler must call commit_forget when
-     * the request is cancelled. This is for a request with several commits. */
+    /* Optional callback for a request with several commits. If set, it is called instead of
+     * request_finish. The handler must then call commit_forget when the request is cancelled. */
     void (*done)(struct request *request);
-    struct list mine; /* in a list of the request's handler; removed before `done` is called */
+    struct list mine; /* link for a list that the handler keeps; unlinked before `done` runs */
     struct list link; /* in broker->commits */
 };
 
-/* Create an empty commit that finishes the request when the write batch is as durable as its topics
- * and acks require. A successful commit_run replaces the request's `cancel`. */
+/* Create an empty commit for a request. The commit finishes the request when the write batch is as
+ * durable as its topics and acks require. A successful commit_run replaces request->cancel. */
 struct commit *commit_create(struct request *request);
 /* Create an empty commit for which no request waits. */
 struct commit *commit_create_background(struct broker *broker);
-/* Pass the write batch to log_commit, and return its result. If that is 0, the commit exists at
- * least until the next turn of the event loop; after an error it is already freed. */
+/* Pass the write batch to log_commit, and return log_commit's result. On success the commit exists
+ * at least until the next turn of the event loop. On an error the commit is freed. */
 int commit_run(struct commit *commit) MUST_CHECK;
 /* Run a commit for which a request waits. Returns
  *
@@ -42,10 +42,12 @@ int commit_run(struct commit *commit) MUST_CHECK;
 int commit_run_or_park(struct commit *commit, void (*again)(struct request *request)) MUST_CHECK;
 /* Free a commit that was not run. NULL is allowed. */
 void commit_drop(struct commit *commit);
-/* Detach the commit from its request, which was cancelled or does not wait. NULL is allowed. */
+/* Detach the commit from its request, so that the commit no longer finishes the request. Use this
+ * when the request is cancelled or does not wait. NULL is allowed. */
 void commit_forget(struct commit *commit);
 
-/* Free all commits in flight. Call it only if their write batches will never be done. */
+/* Free all commits in flight. Call this function only if their write batches will never
+ * complete. */
 void commits_destroy(struct broker *broker);
 
 #endif

@@ -10,7 +10,7 @@
  *
  * Two bits of the commit time show which optional fields follow it. Bit 63: i64 expire_ms, since
  * format 5 of the data directory. Bit 62: u64 pending_lsn (the LSN of the TxnOffsetCommit), since
- * format 6. An offset that is held has the expire_ms OFFSET_HELD_MS. */
+ * format 6. The flag `held` is stored as expire_ms = OFFSET_HELD_MS. */
 enum { OFFSET_VALUE_SIZE = 20, OFFSET_EXPIRE_SIZE = 8, OFFSET_PENDING_SIZE = 8 };
 #define OFFSET_EXPIRES (UINT64_C(1) << 63)
 #define OFFSET_PENDING (UINT64_C(1) << 62)

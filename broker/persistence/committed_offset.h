@@ -21,8 +21,8 @@ struct committed_offset {
     /* When the offset expires, if its OffsetCommit had a retention_time_ms (versions 2 to 4). 0:
      * offsets.retention.minutes applies. */
     int64_t expire_ms;
-    /* A reader in the broker's own process was open when the row was written, so the retention
-     * period has not begun (broker/groups/offset_expiry.h). Then expire_ms is 0. */
+    /* A reader of the embedded library had the offset in use when the row was written, so the
+     * retention period has not begun (broker/groups/offset_expiry.h). If set, expire_ms is 0. */
     bool held;
     /* The LSN of the TxnOffsetCommit, if a transaction committed the offset; else 0. */
     uint64_t pending_lsn;
@@ -39,7 +39,7 @@ void committed_offset_value(struct out *value, const struct committed_offset *of
 /* Decode the value of a row. Returns false if it is damaged. */
 bool committed_offset_decode(struct bytes value, struct committed_offset *ret_offset);
 /* Return the LSN of the OffsetCommit or TxnOffsetCommit that committed the offset; a commit with a
- * higher LSN is newer. `value` is the value of the row, `lsn` is the LSN at which it was
+ * higher LSN is newer. `value` is the value of the row, and `lsn` is the LSN at which the row was
  * written. */
 uint64_t committed_offset_commit_lsn(struct bytes value, uint64_t lsn);
 

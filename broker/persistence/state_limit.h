@@ -1,7 +1,7 @@
 /*
- * state_limit.h - the share of memory.limit that stored state of one kind may use: groups with
- * their committed offsets, or transactional ids. A warning is logged when three quarters of the
- * share are used.
+ * state_limit.h - limits the memory for stored state to a share of memory.limit. Groups with their
+ * committed offsets have one share, and transactional ids have another. A warning is logged when
+ * three quarters of the share are used.
  */
 #ifndef BROKER_PERSISTENCE_STATE_LIMIT_H
 #define BROKER_PERSISTENCE_STATE_LIMIT_H
@@ -29,8 +29,8 @@ struct state_limit {
 struct state_limit state_limit_of(
     struct platform *platform, int64_t memory_limit, const char *what, const char *retention);
 /* Return whether more state may be added if `bytes` are in use. Logs a warning at three quarters of
- * the limit, and an error at the limit. Logs them again only if less than half of the limit was in
- * use in between. */
+ * the limit, and an error at the limit. These messages are repeated only after the usage has
+ * dropped below half of the limit. */
 bool state_limit_has_room(struct state_limit *limit, size_t bytes);
 
 /* Return how many bytes of memory all rows of a kind (enum store_kind) use, in the store and in the

@@ -1,7 +1,7 @@
 /*
  * unload_list.h - the objects of a coordinator that may be removed from memory soon. A request
- * loads a group or a transaction from the store; a short time later a timer removes it again,
- * unless it is in use then.
+ * loads a group or a transaction from the store; a short time later a timer removes the object from
+ * memory, unless the object is in use.
  */
 #ifndef BROKER_PERSISTENCE_UNLOAD_LIST_H
 #define BROKER_PERSISTENCE_UNLOAD_LIST_H
