@@ -44,9 +44,9 @@ void delayed_fetch_init(struct delayed_fetch *fetch, struct timers *timers,
     struct delayed_fetch_log *logs, int8_t isolation,
     void (*complete)(struct delayed_fetch *fetch));
 void delayed_fetch_add(struct delayed_fetch *fetch, struct log *log, int64_t offset);
-/* Starts the delay. It ends when `wanted_bytes` new bytes were appended to the logs (the fetch
- * needs them to reach min_bytes), or at the deadline. Then its timer and waiters are released, and
- * `complete` is called once from the event loop. */
+/* Starts the delay. `wanted_bytes` is what the fetch still needs to reach min_bytes. The delay ends
+ * when that many bytes were appended to the logs, or at the deadline. Then the timer and waiters
+ * are released, and `complete` is called once from the event loop. */
 void delayed_fetch_start(struct delayed_fetch *fetch, uint64_t wanted_bytes, int64_t deadline_ns);
 /* Releases the timer and the waiters; `complete` is not called. Does nothing if the delay was never
  * started or is complete. */

@@ -12,7 +12,7 @@
  *      if the new session has more partitions;
  *   3. else none: no session is created, and the client keeps sending full fetches.
  *
- * Nothing here reads a clock or does I/O. Only the event loop's thread may use it.
+ * These functions neither read a clock nor do I/O. Call them only on the event loop's thread.
  */
 #ifndef BROKER_RECORDS_FETCH_SESSION_H
 #define BROKER_RECORDS_FETCH_SESSION_H
@@ -103,8 +103,8 @@ struct fetch_session_partition *fetch_session_add(struct fetch_sessions *session
 void fetch_session_forget(struct fetch_sessions *sessions, struct fetch_session *session,
     struct bytes topic, const struct uuid *topic_id, int32_t partition);
 /* Returns the partition of the session that `want` names, or NULL if the session does not have it.
- * Needs no search if the partitions are asked for in the session's order: *cursor begins at
- * session->parts.next, and is moved after each partition that is found. */
+ * Initialize *cursor to session->parts.next; each call moves it past the partition that was found.
+ * This avoids a search when partitions are looked up in the session's order. */
 struct fetch_session_partition *fetch_session_next_partition(
     const struct fetch_session *session, struct list **cursor, const struct fetch_partition *want);
 /* Stores the high watermark and the log start offset of a response row in the session's

@@ -134,8 +134,8 @@ static void delete_records_attempt(struct request *request)
         request_finish(request);
 }
 
-/* Builds a key from topic name and partition. With it, delete_records_add_topic detects partitions
- * that the request names twice. Returns false if the request has failed. */
+/* Builds a key from topic name and partition. delete_records_add_topic uses the key to detect
+ * partitions that the request names twice. Returns false if the request has failed. */
 static bool delete_records_row_key(
     struct request *request, struct bytes name, int32_t partition, struct bytes *ret_key)
 {

@@ -150,10 +150,10 @@ static void fetch_fail_missing(struct fetch_part *part, int16_t code)
     part->row->aborted_transactions_count = 0;
 }
 
-/* Returns whether the log diverges from the records that the client has already fetched: the log
- * does not have the client's last epoch, or the epoch ends before the fetch offset. Then sets the
- * diverging epoch or an error in the row. Returns false for requests below version 12, which have
- * no last epoch. */
+/* Returns whether the log diverges from the records that the client has already fetched. It
+ * diverges if it lacks the client's last epoch, or if that epoch ends before the fetch offset. In
+ * that case the row gets the diverging epoch or an error. Requests below version 12 have no last
+ * epoch and never diverge. */
 static bool fetch_diverges(struct fetch_part *part, const struct log *log)
 {
     int32_t asked = part->asked->last_fetched_epoch, epoch;
@@ -228,8 +228,9 @@ static bool fetch_same_topic(const struct fetch_partition *a, const struct fetch
     return uuid_equal(a->topic_id, b->topic_id) && bytes_equal(a->topic, b->topic);
 }
 
-/* Returns whether the client may read the topic of a partition. `topic`: NULL if it does not exist.
- * An unknown topic id needs no permission, because the response then contains no name. */
+/* Returns whether the client may read the topic of a partition. `topic` is NULL if the topic does
+ * not exist. An unknown topic id needs no permission, because the response then contains no
+ * name. */
 static bool fetch_may_read(const struct request *request, const struct fetch_partition *partition,
     const struct topic *topic)
 {
@@ -671,8 +672,8 @@ static void fetch_store_read(struct fetch_part *part, int status)
     }
 }
 
-/* Sets part->log to NULL in each part whose topic was deleted during a read from disk. The part's
- * row gets an error, or keeps the records that were already read. */
+/* Sets part->log to NULL in each part whose topic was deleted during a read from disk. If the part
+ * has already read records, its row keeps them. Otherwise the row gets an error. */
 static void fetch_check_topics(struct fetch *fetch)
 {
     struct request *request = fetch->request;
@@ -757,9 +758,9 @@ struct read_budget {
     size_t max_bytes;
 };
 
-/* Returns how many bytes the next read may return. `first`: this round has no batch yet, and no
- * running read will return one. Then only a lack of memory can prevent the read, even if its first
- * batch exceeds the other limits. */
+/* Returns how many bytes the next read may return. `first` is true if this round has no batch yet
+ * and no running read will return one. Such a read may exceed the byte limits by returning one
+ * whole batch; only a lack of memory prevents it. */
 static struct read_budget fetch_read_budget(const struct budget_limits *limits, bool first)
 {
     struct read_budget budget = { .short_of_memory = first && limits->memory == 0 };

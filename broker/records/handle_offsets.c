@@ -196,9 +196,9 @@ static bool list_offsets_may_describe(
     return false;
 }
 
-/* Sets the errors that come before all lookups: in the rows of topics that the client may not
- * describe, and INVALID_REQUEST in all rows of a partition that the request names more than once.
- * Returns false if the request has failed. */
+/* Sets the errors that are known before any lookup. Rows of topics that the client may not describe
+ * get an authorization error. All rows of a partition that is named more than once get
+ * INVALID_REQUEST. Returns false if the request has failed. */
 static bool list_offsets_refuse(struct request *request, int64_t count)
 {
     const struct list_offsets_request *body = request->body;

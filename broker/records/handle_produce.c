@@ -8,8 +8,8 @@
  *   COMMIT    Append the batches with log_commit, one write batch after the other. If the
  *             write-ahead log is full, the request waits for space and then continues.
  *
- * With acks=0 there is no response. Each partition has a result of its own: an error in one does
- * not stop the others.
+ * With acks=0 there is no response. Each partition has a separate result: an error in one partition
+ * does not affect the other partitions.
  *
  * Order: the Produce requests of a connection are committed in the order in which they came. A
  * request that is validated early waits until the requests before it are committed. Requests of
@@ -33,9 +33,9 @@
  *   - Since version 12 (KIP-890) Produce adds the partition to the transaction, in the write batch
  *     that appends the records.
  *
- * Access: the client needs the right to write to each topic, and to the transactional id. Without
- * it a topic gets TOPIC_AUTHORIZATION_FAILED, whether it exists or not. Only a topic id that does
- * not exist gets UNKNOWN_TOPIC_ID from every client.
+ * Access: the client needs the right to write to each topic, and to the transactional id. A topic
+ * that the client may not write to gets TOPIC_AUTHORIZATION_FAILED, even if the topic does not
+ * exist. An unknown topic id, however, always gets UNKNOWN_TOPIC_ID.
  *
  * acks=all waits for this node only: it is the only replica, and min.insync.replicas counts as 1.
  *
@@ -134,7 +134,8 @@ static void produce_fail_row(
     row->error_message = message;
 }
 
-/* Returns the message for a storage error; null if the error code already names the cause. */
+/* Returns the error message for a storage error, or null if the error code already names the
+ * cause. */
 static struct bytes produce_message_of(const struct request *request, int status)
 {
     return status == -ENOSPC ? bytes_text(storage_error_text(request->broker->storage, status))
@@ -255,8 +256,8 @@ static void produce_list_record_errors(struct request *request, const struct pro
     }
 }
 
-/* Returns whether Kafka sends the log start offset with this error: it does so for batches that its
- * log layer rejects, not for those that are rejected earlier. */
+/* Returns whether the response includes the log start offset with this error. Kafka includes it for
+ * batches that its log layer rejects, but not for batches that are rejected earlier. */
 static bool produce_error_has_log_start(enum batch_outcome outcome)
 {
     switch (outcome) {
@@ -373,7 +374,7 @@ static int16_t produce_check_transaction(struct produce *produce)
 }
 
 /* Checks whether the producer may write to the partition in its transaction. Returns 0 or a Kafka
- * error code. Call it again before each write batch is committed, since the state of the
+ * error code. Call this function again before each write batch is committed, since the state of the
  * transaction may have changed. */
 static int16_t produce_membership_code(struct request *request, const struct produce_part *part)
 {
@@ -489,8 +490,8 @@ static void produce_committed(struct request *request)
         produce_finish(produce);
 }
 
-/* Checks the epoch and sequence of an idempotent producer. Returns false if the batch is not to be
- * appended: it is a duplicate or rejected, and the row has the result. */
+/* Checks the epoch and sequence of an idempotent producer. Returns false if the batch is a
+ * duplicate or is rejected. Then the row has the result, and the batch must not be appended. */
 static bool produce_check_sequence(
     struct request *request, const struct log *log, struct produce_part *part)
 {
@@ -636,8 +637,8 @@ static void produce_large_written(struct large_batch *large, int status)
     produce_commit_in_order(produce->request);
 }
 
-/* Starts to write the batch of `append` to a file. Returns -EINPROGRESS if produce_large_written
- * will be called, or 0 if the batch is rejected; then the row has the error. */
+/* Starts to write the batch of `append` to a file. Returns -EINPROGRESS on success;
+ * produce_large_written is called later. On failure, sets the error in the row and returns 0. */
 static int produce_write_large(
     struct request *request, struct produce_part *part, const struct write_batch_append *append)
 {
@@ -663,9 +664,9 @@ static bool produce_needs_large(const struct request *request, const struct writ
            writes->appends[0].batch.len + APPEND_OVERHEAD > write_batch_room(request);
 }
 
-/* Commits the next write batch. Returns 0 if it is committed, or if an error was set in its rows;
- * -EAGAIN if the write-ahead log is full; -EINPROGRESS if a large batch must first be written to a
- * file. In the last case produce_large_written continues the request. */
+/* Commits the next write batch. Returns 0 after committing it or setting an error in its rows.
+ * Returns -EAGAIN if the write-ahead log is full. Returns -EINPROGRESS if a large batch must first
+ * be written to a file; produce_large_written then continues the request. */
 static int produce_commit_batch(struct request *request)
 {
     const struct produce_request *body = request->body;
@@ -731,7 +732,8 @@ static bool produce_commit(struct request *request)
     return true;
 }
 
-/* Returns the state of a Produce request that is not committed yet, else NULL. */
+/* Returns the state of `request` if it is a Produce request that is not committed yet. Otherwise
+ * returns NULL. */
 static struct produce *produce_uncommitted(const struct request *request)
 {
     if (request->api->key != API_PRODUCE)
@@ -794,7 +796,7 @@ static void produce_job_done(struct validation_job *job, int status)
 static void produce_fill_preparation(struct preparation *preparation, const struct request *request,
     const struct topic_config *config, struct bytes records)
 {
-    /* A pointer to the same bytes without const: the validation changes them in place. */
+    /* Get a non-const pointer to the records, because the validation changes them in place. */
     preparation->data = request->frame->data + (records.data - request->frame->data);
     preparation->len = records.len;
     preparation->rules = (struct batch_rules){ .client = true,
@@ -835,15 +837,16 @@ static int16_t produce_find_partition(struct request *request, struct bytes name
     return *ret_log ? 0 : KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION;
 }
 
-/* Returns whether a batch that is not validated yet has the attribute of a transaction. */
+/* Returns whether the transactional attribute is set in a batch. Safe for batches that are not
+ * validated yet. */
 static bool produce_claims_transaction(struct records batch)
 {
     return batch.len >= BATCH_AT_ATTRIBUTES + sizeof(uint16_t) &&
            (be_get16(batch.data + BATCH_AT_ATTRIBUTES) & BATCH_ATTRIBUTE_TRANSACTIONAL);
 }
 
-/* Returns the error code for all partitions of the request if it has a transactional batch and the
- * client may not use the transactional id, else 0. */
+/* Checks the client's right to use the transactional id. Returns an error code for all partitions
+ * if the right is missing and the request has a transactional batch. Otherwise returns 0. */
 static int16_t produce_id_refusal(const struct request *request)
 {
     const struct produce_request *body = request->body;
@@ -869,7 +872,8 @@ static int16_t produce_topic_refusal(
                : KAFKA_ERROR_TOPIC_AUTHORIZATION_FAILED;
 }
 
-/* Adds a partition. If `code` is an error, the partition is refused with it. */
+/* Adds a partition to `produce`. If `code` is not 0, sets that error in the partition's row
+ * instead. */
 static void produce_add_part(struct produce *produce, struct bytes name, const struct topic *topic,
     int16_t code, const struct produce_request_partition_produce_data *asked,
     struct produce_response_partition_produce_response *row)

@@ -18,9 +18,9 @@ static inline int64_t partition_visible_end(const struct log *log, int8_t isolat
     return isolation == ISOLATION_READ_COMMITTED ? log->last_stable_offset : log->high_watermark;
 }
 
-/* Returns the Kafka error code for a read that failed in a fetch. If there was no memory (-ENOMEM),
- * this is KAFKA_STORAGE_ERROR, after which Java's consumer fetches again. request_error_of would
- * return REQUEST_TIMED_OUT, after which the consumer fails. */
+/* Returns the Kafka error code for a read that failed in a fetch. Unlike request_error_of, maps
+ * -ENOMEM to KAFKA_STORAGE_ERROR: Java's consumer retries after that error, but fails after
+ * REQUEST_TIMED_OUT. */
 static inline int16_t partition_read_error(int status)
 {
     return status == -ENOMEM ? KAFKA_ERROR_KAFKA_STORAGE_ERROR : request_error_of(status);

@@ -2,12 +2,12 @@
  * validation.h - validates the batches of Produce requests, either at once or on the thread pool.
  *
  * Batches that are large, or become large when they are decompressed, would block the event loop.
- * Their request becomes a job on the thread pool. At most VALIDATION_JOBS_MAX jobs run at a time,
- * each with its own compressor. A batch may decompress to at most VALIDATION_USUAL_MAX bytes. If a
- * batch needs more, its job runs again with a higher limit, but only one such job at a time. This
- * limits how much memory clients can make the broker use.
+ * So a request with such batches becomes a job on the thread pool. At most VALIDATION_JOBS_MAX jobs
+ * run at a time, each with its own compressor. A batch may decompress to at most
+ * VALIDATION_USUAL_MAX bytes. If a batch needs more, its job runs again with a higher limit, but
+ * only one such job at a time. This limits how much memory clients can make the broker use.
  *
- * Jobs may finish in any order. All functions run on the event loop.
+ * Jobs may finish in any order. Call all functions on the event loop's thread.
  */
 #ifndef BROKER_RECORDS_VALIDATION_H
 #define BROKER_RECORDS_VALIDATION_H
@@ -28,8 +28,8 @@ enum {
 
 struct validation;
 
-/* The batches of one request. The caller owns this struct, and must not change it until `done`
- * runs. */
+/* The batches of one request. The caller owns this struct, and must not change the struct until
+ * `done` runs. */
 struct validation_job {
     struct preparation *items; /* elements with `finished` set are skipped */
     size_t count;
@@ -45,11 +45,11 @@ struct validation_job {
     size_t decompressed_max;
 };
 
-/* Creates a validation. No batch may decompress to more bytes than the smaller of `large_max` and
- * VALIDATION_LARGE_MAX. */
+/* Creates the state that all validation jobs share. No batch may decompress to more bytes than the
+ * smaller of `large_max` and VALIDATION_LARGE_MAX. */
 struct validation *validation_create(struct work *work, size_t large_max);
-/* Ends all jobs with -ECANCELED and frees the validation. Call it only when the thread pool has
- * finished or dropped the jobs. Does nothing for NULL. */
+/* Ends all jobs with -ECANCELED and frees the validation. Call this function only after the thread
+ * pool has finished or dropped the jobs. Does nothing for NULL. */
 void validation_destroy(struct validation *validation);
 /* Validates the small batches immediately. Returns true if all items are finished now. If not, the
  * caller must pass the items to validation_submit. */
