@@ -220,9 +220,9 @@ static void uniform_assign_free(struct round *round)
     mem_free(order);
 }
 
-/* Find a partition of `slot` that a member with at least two partitions fewer could take,
- * preferably a partition that `slot` did not own before. Sets `*ret_item` to the index of the
- * partition. Returns the member that could take it, or NULL. */
+/* Find a partition of `slot` to move to a member that has at least two partitions fewer. Prefers a
+ * partition that `slot` did not own in the last assignment. Sets `*ret_item` to the partition's
+ * index and returns the receiving member. Returns NULL if no partition can be moved. */
 static struct slot *uniform_find_taker(
     struct round *round, const struct slot *slot, size_t *ret_item)
 {
@@ -257,8 +257,8 @@ static void uniform_move(struct round *round, struct slot *from, struct slot *to
 }
 
 /* Move partitions from members with many to members with few. Returns whether any partition was
- * moved. A member that cannot give away a partition is not tried again in this call, although a
- * later move may make this possible. So call this function until it returns false. */
+ * moved. Once a member has nothing to give away, this call does not try that member again, although
+ * later moves may change the situation. So call this function until it returns false. */
 static bool uniform_balance(struct round *round)
 {
     bool moved = false;

@@ -43,8 +43,7 @@
 #define NEW_MEMBER_TIMEOUT_NS (INT64_C(300) * 1000 * NS_PER_MS)
 
 /* If no member has joined by the end of the rebalance timeout, the timeout starts again, with at
- * least this value. Without this minimum, a timeout of 0, which members may request, would expire
- * again and again without a pause. */
+ * least this value. Members may request a timeout of 0, which would otherwise cause a busy loop. */
 #define REJOIN_MIN_NS (100 * NS_PER_MS)
 
 static void classic_rebalance_try_complete(struct classic_group *group, int64_t now);
@@ -271,9 +270,9 @@ static bool classic_join_fits_protocols(
     return false;
 }
 
-/* Return the index in first->protocols of the candidate that `member` prefers, or SIZE_MAX if there
- * are no candidates. A protocol first->protocols[i] is a candidate if all members support it: then
- * candidates[i] is set. */
+/* Return the member's vote: the index in first->protocols of the candidate that `member` prefers.
+ * candidates[i] is true if all members support first->protocols[i]. Returns SIZE_MAX if there is no
+ * candidate. */
 static size_t classic_member_vote(
     const struct classic_member *member, const struct classic_member *first, const bool *candidates)
 {
@@ -535,7 +534,7 @@ static void classic_remove_absent(struct classic_group *group)
 }
 
 /* If the leader has not joined in this rebalance, choose a new leader among the members that have
- * joined. Returns false if there is none. */
+ * joined. Returns false if no member has joined. */
 static bool classic_elect_leader(struct classic_group *group)
 {
     if (group->leader && group->leader->joined)
@@ -774,7 +773,8 @@ static void classic_static_member_rejoin(
     mem_free(old_id);
 }
 
-/* Handle a JoinGroup request without a member id. */
+/* Process a JoinGroup request without a member id. It comes from a new member, or from a static
+ * member that has restarted. */
 static void classic_join_without_id(
     struct classic_group *group, const struct classic_join *join, void *token, int64_t now)
 {
@@ -817,7 +817,8 @@ static int16_t classic_check_member(struct classic_group *group, struct bytes me
     return KAFKA_ERROR_NONE;
 }
 
-/* Handle a JoinGroup request with a member id. */
+/* Process a JoinGroup request with a member id: add the pending member, let an existing member
+ * rejoin, or repeat the member's last response. */
 static void classic_join_with_id(
     struct classic_group *group, const struct classic_join *join, void *token, int64_t now)
 {
@@ -834,8 +835,8 @@ static void classic_join_with_id(
         classic_refuse_join(group, token, error, join->member_id);
         return;
     }
-    /* If the leader of a STABLE group joins again, it wants a rebalance. Any other member may have
-     * missed the response to its last JoinGroup request. Then it only needs this response again. */
+    /* If the leader of a STABLE group joins again, it wants a rebalance. Any other member may just
+     * have missed its last JoinGroup response, and then needs only that response again. */
     bool may_repeat = group->state == CLASSIC_COMPLETING ||
                       (group->state == CLASSIC_STABLE && group->leader != member);
     if (!may_repeat || !classic_protocols_equal(member, join)) {
@@ -849,8 +850,8 @@ static void classic_join_with_id(
 }
 
 /* Return whether group.max.size allows the member to join. During a rebalance, only the members
- * that have already joined count. If they fill the group before a member of the last generation has
- * joined, this function removes that member from the group. */
+ * that have already joined count. If the group is full and the joining member belongs to the last
+ * generation, this function also removes that member from the group. */
 static bool classic_has_room(
     struct classic_group *group, const struct classic_join *join, int64_t now)
 {
@@ -912,8 +913,9 @@ static void classic_set_assignments(struct classic_group *group, const struct cl
     }
 }
 
-/* Return whether the assignments exceed the memory limit, or the request has far more assignments
- * than the group has members. Searching such a long list for each member would take too long. */
+/* Return whether a SyncGroup request is too large. Its assignments must fit into the memory limit.
+ * Their number must not be far above the number of members, because the list is searched once for
+ * each member. */
 static bool classic_sync_is_too_large(
     const struct classic_group *group, const struct classic_sync *sync)
 {
@@ -1104,9 +1106,9 @@ static void classic_timer_expire(struct classic_group *group, int64_t now)
 static void classic_session_expire(struct classic_member *member, int64_t now)
 {
     struct classic_group *group = member->group;
-    /* A member sends no heartbeats while one of its requests waits, so its session is extended. As
-     * in Kafka, a new member is removed even if its request waits, because NEW_MEMBER_TIMEOUT_NS
-     * limits the time of its first JoinGroup request. */
+    /* A member sends no heartbeats while one of its requests waits, so its session is extended. New
+     * members are an exception, as in Kafka: a member is removed if its first JoinGroup request has
+     * waited for NEW_MEMBER_TIMEOUT_NS. */
     bool waits = !member->is_new && (member->join_token || member->sync_token);
     if (waits || MUTANT(SESSION_NEVER_ENDS)) {
         classic_member_reset_session(member, now);
@@ -1251,8 +1253,8 @@ static bool classic_each_subscribed_topic(
 
 /* Return when the retention period of the group's offsets starts. The rules are those of Kafka 4.3,
  * except for the difference that offset_expiry.h describes. A group without a protocol type never
- * had members. During a rebalance, and if the members are not consumers, the subscriptions are
- * unknown: then no offset expires. */
+ * had members. No offset expires while the subscriptions are unknown, which is the case during a
+ * rebalance and for members that are not consumers. */
 static enum group_retention classic_retention(const struct group *base)
 {
     const struct classic_group *group = classic_group_from(base);

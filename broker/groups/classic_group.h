@@ -134,8 +134,8 @@ struct classic_group {
     const struct classic_callbacks *callbacks;
 };
 
-/* Create a group without members. Owner, limits and callbacks must outlive the group. Destroying
- * the group (operations->destroy) does not answer waiting requests. */
+/* Create a group without members. `owner`, `limits` and `callbacks` must outlive the group.
+ * Destroying the group (operations->destroy) does not answer waiting requests. */
 struct classic_group *classic_group_create(struct bytes id, struct group_owner *owner,
     const struct classic_limits *limits, const struct classic_callbacks *callbacks);
 /* Return the classic group, or NULL if the group is of another kind. */
@@ -220,13 +220,14 @@ int classic_group_load(struct group *base, struct bytes data, int64_t now);
 
 /* ---- shared by classic_group.c and classic_group_rows.c ---- */
 
-/* Convert `group` to the classic group that it is part of. Unlike classic_group_of, does not check
- * the kind: use it only where the group is known to be a classic one. */
+/* Convert `group` to the classic group that contains it. Unlike classic_group_of, this function
+ * does not check the kind, so the caller must know that the group is a classic one. */
 static inline struct classic_group *classic_group_from(const struct group *group)
 {
     return container_of((struct group *)(uintptr_t)group, struct classic_group, base);
 }
-/* Add a member to the group's lists. Its id must be set, and must not be in the group yet. */
+/* Add a member to the group's lists. member->id must be set, and no other member of the group may
+ * have that id. */
 void classic_group_link_member(struct classic_group *group, struct classic_member *member);
 /* Update member->bytes and group_owner.bytes after the member has changed. */
 void classic_member_count_bytes(struct classic_member *member);

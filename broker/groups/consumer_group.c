@@ -129,8 +129,8 @@ struct consumer_member *consumer_group_add_member(
     tree_insert(&group->by_id, &member_id, &member->by_id);
     group->member_count++;
     consumer_member_count_bytes(member);
-    /* If a member with the same id was removed and its row is not deleted yet, forget the deletion:
-     * the row of the new member will replace that row. */
+    /* If a member with the same id was removed and its row is not deleted yet, cancel the deletion.
+     * The new member's row will overwrite the old row. */
     list_foreach_safe (node, following, &group->removed_members) {
         struct consumer_removed_member *removed =
             list_entry(node, struct consumer_removed_member, link);
@@ -292,9 +292,10 @@ static void consumer_member_topics(const struct consumer_member *member, struct 
         topic_list_add(topics, &consumer_regex_get(member->group, member->regex)->names, view);
 }
 
-/* Find the subscribed topics again. Returns whether they or their partition counts have changed
- * since the last refresh. Regular expressions are matched again only if `matches` is set, because
- * the result depends on the topics that the client of the current request may describe. */
+/* Recompute the subscribed topics. Returns whether the topics or their partition counts have
+ * changed since the last refresh. Regular expressions are evaluated again only if `matches` is set.
+ * Set it only during a member's request, because the matches depend on which topics the request's
+ * client may describe. */
 static bool consumer_topics_refresh(
     struct consumer_group *group, bool subscriptions_changed, bool matches)
 {
@@ -358,8 +359,8 @@ const char *consumer_group_assignor(const struct consumer_group *group)
     return consumer_choose_assignor(group)->name;
 }
 
-/* Compute a new target assignment for all members. The field assigned_partition.epoch is not used
- * in consumer_member.target. */
+/* Compute a new target assignment for all members. The partitions in consumer_member.target do not
+ * use their `epoch` field. */
 static void consumer_group_assign(struct consumer_group *group, int64_t now)
 {
     struct assignor_member *members = mem_zalloc(group->member_count, sizeof(*members));
@@ -475,8 +476,8 @@ bool consumer_member_awaits_release(const struct consumer_member *member)
 }
 
 /* Move the member one step towards its target assignment. If the member must first revoke
- * partitions, its epoch becomes `epoch`. Otherwise its epoch becomes the assignment epoch, and it
- * gets the partitions of its target that no other member owns. */
+ * partitions, its epoch becomes `epoch`. Otherwise the member moves to the assignment epoch and
+ * gets those target partitions that no other member owns. */
 static void consumer_member_advance(
     struct consumer_member *member, int32_t epoch, const struct partition_set *owned)
 {
@@ -522,7 +523,8 @@ static void consumer_member_reconcile(struct consumer_member *member, bool subsc
                !consumer_member_awaits_release(member)) {
         consumer_member_advance(member, member->epoch, owned);
     }
-    /* A member that revoked in time gets a full timeout for the next revocation. */
+    /* Run the rebalance timeout only while the member must revoke partitions. Each new revocation
+     * gets the full timeout. */
     if (member->state != CONSUMER_UNREVOKED)
         group_deadline_clear(&group->base, &member->rebalance);
     else
@@ -599,9 +601,9 @@ static bool consumer_check_epoch(const struct consumer_member *member,
             beat->epoch, member->epoch);
         return false;
     }
-    /* Accept the previous epoch if the client may not have learned the newer one: the last response
-     * was an error, or the response may be lost. If it may be lost, the client must own no
-     * partitions except those in `assigned`. */
+    /* Accept the previous epoch if the client may have missed the newer one. It has missed the
+     * epoch if the last response was an error (`unreported`). The response may also have been lost;
+     * assume that only if all partitions that the client owns are in `assigned`. */
     if (beat->epoch == member->previous_epoch &&
         (member->unreported ||
             (beat->owned && partition_set_contains(&member->assigned, beat->owned))))
@@ -702,8 +704,8 @@ static void consumer_response_member(
 }
 
 /* Return whether the memory limit allows another member with the topic names of this heartbeat. The
- * member is assumed to get an equal share of the partitions of each topic, and each partition is
- * counted for each of the sets `assigned`, `revoking` and `target`. */
+ * estimate gives the member an equal share of each topic's partitions. Each partition counts three
+ * times: for `assigned`, `revoking` and `target`. */
 static bool consumer_has_room(
     const struct consumer_group *group, const struct consumer_heartbeat *beat)
 {
@@ -773,8 +775,8 @@ static void consumer_heartbeat_leave(struct consumer_group *group,
     response->error = consumer_group_fence_member(member, now);
 }
 
-/* Return the member id of the heartbeat. If it is empty, make a new id in `buffer`, and skip the
- * '-' between its empty prefix and the UUID. */
+/* Return the member id of the heartbeat. If that id is empty, generate a new one in `buffer`. The
+ * generated id has no prefix, so its leading '-' is skipped. */
 static struct bytes consumer_make_member_id(
     struct consumer_group *group, const struct consumer_heartbeat *beat, char *buffer, size_t size)
 {
@@ -862,7 +864,8 @@ static int16_t consumer_check_commit(
         return KAFKA_ERROR_NONE;
     if (client->epoch > member->epoch || client->epoch < 0)
         return consumer_stale_epoch_error(member);
-    /* accept only offsets of partitions that the member has owned since client->epoch */
+    /* The client's epoch is old. Accept only offsets of partitions that the member has owned since
+     * that epoch. */
     client->by_partition = true;
     return KAFKA_ERROR_NONE;
 }

@@ -132,9 +132,9 @@ struct consumer_group {
     /* whether a target assignment was computed since the group was created or loaded */
     bool assigned_once;
     bool changed; /* whether the group's own row must be saved again */
-    /* Set if a static member that speaks the classic protocol has replaced the last member that
-     * spoke the consumer protocol, and all members have their assignments. Then the group can
-     * become a classic group without a rebalance. */
+    /* Set if the last member that spoke the consumer protocol was replaced by a static member that
+     * speaks the classic protocol, and the group is stable. The group can then become a classic
+     * group without a rebalance. */
     bool last_consumer_replaced;
     const struct consumer_callbacks *callbacks;
 };
@@ -181,8 +181,9 @@ void consumer_group_heartbeat(struct consumer_group *group, const struct consume
 
 /* ---- conversion from and to a classic group (consumer_group_classic.c) ---- */
 
-/* Return whether a classic group with members can become a consumer group. It must have at most
- * `members_max` members, and all of them must be consumers with a valid subscription. */
+/* Return whether a classic group with members can become a consumer group. For that, the group must
+ * have at most `members_max` members, and all of them must be consumers with a valid
+ * subscription. */
 bool consumer_group_can_upgrade(const struct classic_group *classic, size_t members_max);
 /* Copy the generation of a classic group, and its members with their assignments, into the new
  * group `group`. Answers all waiting requests of the classic group with REBALANCE_IN_PROGRESS. */
@@ -202,16 +203,16 @@ struct consumer_group_row {
 };
 /* Parse a group's row. Returns -EBADMSG if it is not the row of a consumer group. */
 int consumer_group_row_parse(struct bytes row, struct consumer_group_row *ret_row);
-/* Fill a zeroed member from its row. Its group and its id stay NULL. Returns -EBADMSG if `row` is
- * not the row of a member. Call consumer_member_done afterwards, also after an error. */
+/* Fill a zeroed member from its row. The fields `group` and `id` stay NULL. Returns -EBADMSG if
+ * `row` is not the row of a member. Call consumer_member_done afterwards, also after an error. */
 int consumer_member_row_parse(struct bytes row, struct consumer_member *ret_member);
 /* Free the contents of the member. */
 void consumer_member_done(struct consumer_member *member);
 
 /* ---- shared by the consumer_group*.c files ---- */
 
-/* Convert `group` to the consumer group that it is part of. Unlike consumer_group_of, does not
- * check the kind: use it only where the group is known to be a consumer group. */
+/* Convert `group` to the consumer group that contains it. Unlike consumer_group_of, this function
+ * does not check the kind, so the caller must know that the group is a consumer group. */
 static inline struct consumer_group *consumer_group_from(const struct group *group)
 {
     return container_of((struct group *)(uintptr_t)group, struct consumer_group, base);
@@ -242,12 +243,12 @@ int16_t consumer_group_reconcile(struct consumer_group *group, struct consumer_m
  * epoch. */
 void consumer_group_refresh_topics(struct consumer_group *group);
 /* Remove a member that left or timed out, raise the group epoch and persist the group. Returns a
- * Kafka error if the group could not be persisted. If all remaining members speak the classic
- * protocol and a downgrade is allowed, only removes the member: operations->maybe_downgrade then
- * replaces and saves the group. */
+ * Kafka error if the group could not be persisted. There is one exception: if all remaining members
+ * speak the classic protocol and a downgrade is allowed, this function only removes the member.
+ * operations->maybe_downgrade then replaces and saves the group. */
 int16_t consumer_group_fence_member(struct consumer_member *member, int64_t now);
-/* Return whether the member must wait: it lacks partitions of its target, and other members still
- * own all of them. */
+/* Return whether the member must wait for other members. This is the case if the member lacks
+ * partitions of its target assignment, and other members still own every missing partition. */
 bool consumer_member_awaits_release(const struct consumer_member *member);
 
 /* The id of a removed member whose row is not deleted yet. */

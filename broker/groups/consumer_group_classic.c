@@ -121,7 +121,8 @@ static int16_t consumer_check_join(
                                                      : KAFKA_ERROR_INCONSISTENT_GROUP_PROTOCOL;
 }
 
-/* Find, add or replace the member that joins. Returns NULL after setting `*ret_error`. */
+/* Return the member for a JoinGroup request. Adds a new member if needed; a restarted static member
+ * replaces its predecessor. On failure, sets `*ret_error` and returns NULL. */
 static struct consumer_member *consumer_join_member(struct consumer_group *group,
     const struct classic_join *join, struct bytes id, int16_t *ret_error)
 {
@@ -259,8 +260,8 @@ static int16_t consumer_find_classic(struct consumer_group *group, struct bytes 
     return KAFKA_ERROR_NONE;
 }
 
-/* Return the error that makes the member join again. Start the timeout within which it must join,
- * unless the timeout is already running. */
+/* Return REBALANCE_IN_PROGRESS, which makes the member join again. Also start the timeout for that
+ * JoinGroup request, unless the timeout is already running. */
 static int16_t consumer_request_rejoin(struct consumer_member *member, int64_t now)
 {
     if (!heap_node_in(&member->classic_timeout))
@@ -415,9 +416,9 @@ static void consumer_claim_partitions(
 }
 
 /* Make sure that each partition has one owner. If the leader assigned a partition to two members,
- * the first one keeps it. A member that has sent JoinGroup but not SyncGroup may still read the
- * partitions that its subscription lists as owned: it keeps those that are not assigned to another
- * member. */
+ * the first member keeps it. A member that has sent JoinGroup but not SyncGroup may still be
+ * reading the partitions that its subscription lists as owned. The member keeps these partitions
+ * unless they are assigned to another member. */
 static void consumer_resolve_owners(
     struct consumer_group *group, const struct classic_group *classic)
 {

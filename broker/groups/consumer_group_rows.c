@@ -123,7 +123,7 @@ int consumer_group_load(struct group *base, struct bytes row, int64_t now)
     group->topics_hash = read.topics_hash;
     base->state_since_ms = read.state_since_ms;
     group->changed = false;
-    /* The topic view never has this version, so the next heartbeat refreshes the topics. */
+    /* No topic view ever has the version UINT64_MAX, so the next heartbeat refreshes the topics. */
     group->topics_version = UINT64_MAX;
     return status;
 }

@@ -106,7 +106,8 @@ void consumer_assignment_write(struct out *out, int16_t version,
             partitions[i + p] = assigned->items[i + p].id.partition;
     }
     be_put16(out_add(out, 2), (uint16_t)version);
-    /* Encoding fails only for long strings or fields that a version lacks: neither exists here. */
+    /* Encoding fails only if a string is too long or the version lacks a field. Neither can happen
+     * here. */
     CHECK(codec_encode(&consumer_protocol_assignment_message, version, &body, out, NULL) == 0);
     mem_free(body.assigned_partitions);
     mem_free(partitions);

@@ -23,8 +23,8 @@ struct consumer_subscription {
     struct consumer_protocol_subscription body;
 };
 
-/* Decode a subscription, which points into `data`. Call consumer_subscription_done after success.
- * Returns -EBADMSG if `data` is not a subscription. */
+/* Decode a subscription. The result points into `data`. Call consumer_subscription_done after
+ * success. Returns -EBADMSG if `data` is not a subscription. */
 int consumer_subscription_read(
     struct consumer_subscription *subscription, struct bytes data) MUST_CHECK;
 void consumer_subscription_done(struct consumer_subscription *subscription);

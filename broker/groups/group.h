@@ -5,11 +5,12 @@
  *
  * Each kind (classic_group.h, consumer_group.h, broker/shares/share_group.h) embeds struct group as
  * its first field and implements struct group_operations as a pure state machine: it opens no
- * socket, reads no clock and writes no file. It calls struct group_owner to persist its state and
- * to announce deadlines; group_coordinator.h is the owner in the broker, tests have their own.
+ * socket, reads no clock and writes no file. A group uses the callbacks of struct group_owner to
+ * persist its state and to announce deadlines. In the broker, the group coordinator is the owner;
+ * tests implement their own owner.
  *
- * To add a kind, add a number to enum group_kind (it is on disk: never reuse one), a table of
- * operations, and a row to the table `kinds` in group_coordinator.c.
+ * To add a kind, add a number to enum group_kind (the numbers are stored on disk, so never reuse
+ * one), a table of operations, and a row to the table `kinds` in group_coordinator.c.
  *
  * Error codes are Kafka's. Times are nanoseconds of the monotonic clock, unless the name ends in
  * _ms. One thread makes all calls.
@@ -98,14 +99,15 @@ struct group_operations {
     /* Return whether the group has no members. Then it may be deleted, or replaced by a group of
      * another kind. */
     bool (*is_empty)(const struct group *group);
-    /* Call `each` for every topic that a member is subscribed to; a topic may be repeated. Returns
-     * false if the subscriptions are unknown: then any topic may be among them. Offsets of these
-     * topics are neither expired nor deleted by OffsetDelete. Only called for groups that are empty
-     * or whose protocol type is "consumer". NULL: groups of this kind have no committed offsets. */
+    /* Call `each` for every topic that a member is subscribed to; a topic may be repeated. Offsets
+     * of these topics do not expire, and OffsetDelete does not delete them. Returns false if the
+     * subscriptions are unknown; the caller must then treat every topic as subscribed. Only called
+     * for groups that are empty or whose protocol type is "consumer". NULL if groups of this kind
+     * have no committed offsets. */
     bool (*each_subscribed_topic)(
         const struct group *group, void (*each)(void *context, struct bytes topic), void *context);
-    /* Return when the retention period of the group's offsets starts in its present state. NULL:
-     * neither the offsets nor the group ever expire. */
+    /* Return when the retention period of the group's offsets starts, given the group's present
+     * state. If this function is NULL, neither the offsets nor the group ever expire. */
     enum group_retention (*retention)(const struct group *group);
 
     /* Handle a deadline that has passed. `node` has been removed from group->deadlines. */
@@ -121,10 +123,11 @@ struct group_operations {
     void (*save)(struct group *group, const struct group_rows *rows, bool all);
     /* Called when the rows of the last `save` are committed. May be NULL. */
     void (*saved)(struct group *group);
-    /* Fill a new group from its rows. The owner calls `load` with the group's row, then
-     * `load_member` with each member's row, in the order of the member ids, then `loaded`, which
-     * may be NULL. Every member gets a full session timeout from `now`. The functions return
-     * -EBADMSG if a row is damaged. Then the caller logs an error and destroys the group. */
+    /* Fill a new group from its rows. The owner first calls `load` with the group's row. Then it
+     * calls `load_member` with each member's row, in the order of the member ids. Last it calls
+     * `loaded`, which may be NULL. Every member gets a full session timeout from `now`. The
+     * functions return -EBADMSG if a row is damaged; the owner then logs an error and destroys the
+     * group. */
     int (*load)(struct group *group, struct bytes row, int64_t now);
     int (*load_member)(struct group *group, struct bytes id, struct bytes row, int64_t now);
     int (*loaded)(struct group *group, int64_t now);
@@ -136,18 +139,19 @@ struct group_operations {
      * has set client->by_partition. NULL: groups of this kind never set by_partition. */
     int16_t (*check_commit_partition)(struct group *group, const struct group_offset_client *client,
         const struct uuid *topic, int32_t partition);
-    /* Check whether the client may fetch offsets. NULL: every client may. */
+    /* Check whether the client may fetch offsets. If this function is NULL, every client may. */
     int16_t (*check_fetch)(struct group *group, const struct group_offset_client *client);
 
-    /* The operations of the classic protocol (classic_group.h). All of them are NULL if the kind
-     * does not support it. `token` identifies the request: the group passes it to struct
+    /* The operations of the classic protocol (classic_group.h). They are all NULL if the kind does
+     * not support that protocol. `token` identifies the request: the group passes it to struct
      * classic_callbacks with the response. */
     void (*join)(struct group *group, const struct classic_join *join, void *token, int64_t now);
     void (*sync)(struct group *group, const struct classic_sync *sync, void *token, int64_t now);
     int16_t (*heartbeat)(struct group *group, struct bytes member_id, struct bytes instance_id,
         int32_t generation, int64_t now);
     /* Remove a member. After all members of a LeaveGroup request have left, the owner calls
-     * `after_leave` once, so that they cause only one rebalance. `after_leave` may be NULL. */
+     * `after_leave` once, so that the request causes only one rebalance. `after_leave` may be
+     * NULL. */
     int16_t (*leave)(
         struct group *group, struct bytes member_id, struct bytes instance_id, int64_t now);
     void (*after_leave)(struct group *group, int64_t now);
@@ -166,8 +170,8 @@ struct group {
     char *id;
     struct heap deadlines;  /* set by group_deadline_set, for the group and its members */
     int64_t state_since_ms; /* wall time of the last persisted change; set by the owner */
-    /* log position of the newest row; responses that show the state wait until this position is
-     * durable */
+    /* LSN of the group's newest row. A response that shows the group's state waits until this LSN
+     * is durable. */
     uint64_t lsn;
     /* Only the owner of the group (struct group_owner) uses the following fields. */
     struct list link, bucket;
@@ -181,7 +185,7 @@ void group_init(struct group *group, const struct group_operations *operations, 
     struct group_owner *owner);
 void group_done(struct group *group);
 
-/* Persist the changed state through the owner. Returns a Kafka error if this has failed. */
+/* Persist the group's changed state by calling owner->persist. Returns a Kafka error code. */
 int16_t group_persist(struct group *group);
 /* Set or replace the deadline `node`. When the deadline has passed, group_tick calls
  * operations->expire with this node. */

@@ -94,8 +94,8 @@ struct rows {
     struct bytes group;
 };
 
-/* Write the row. If the value is null, delete the row, and add a tombstone to __consumer_offsets if
- * this topic shows the row. */
+/* Add the row to the write batch. A null value deletes the row; if __consumer_offsets has a record
+ * for the row, that record is replaced by a tombstone. */
 static void group_row_put(
     const struct rows *rows, uint16_t kind, struct bytes key, struct bytes value)
 {
@@ -231,7 +231,7 @@ static void owner_member_id(void *context, struct bytes prefix, char *to, size_t
     struct group_coordinator *coordinator = context;
     uint8_t id[16];
     random_bytes(coordinator->broker->platform->random, id, sizeof(id));
-    /* The client chose the prefix: cut it so that the UUID fits. */
+    /* The client chose the prefix, so it can be too long. Truncate it so that the UUID fits. */
     size_t prefix_len = prefix.len < size - 40 ? prefix.len : size - 40;
     int len =
         snprintf(to, size, "%.*s-", (int)prefix_len, prefix.len ? (const char *)prefix.data : "");
@@ -359,8 +359,8 @@ struct group *group_coordinator_find(struct group_coordinator *coordinator, stru
     struct group *group = group_coordinator_find_loaded(coordinator, id);
     if (!group)
         group = group_load(coordinator, id);
-    /* A simple consumer only commits offsets, so its group has no row of its own: it is a classic
-     * group without members. */
+    /* A simple consumer only commits offsets, so its group has no STORE_GROUP row. Treat such a
+     * group as a classic group without members. */
     if (!group && group_coordinator_has_offsets(coordinator, id))
         group = group_add(coordinator, id, kind_find(GROUP_CLASSIC));
     return group;
@@ -504,8 +504,8 @@ static void group_walk_next(const struct group_coordinator *coordinator, struct 
     out_done(&from);
 }
 
-/* Return the current group of the walk. Returns NULL if the walk has returned it before, or if its
- * rows are damaged. */
+/* Return the current group of the walk. Returns NULL if the walk has already returned this group,
+ * or if the group's rows are damaged. */
 static struct group *group_walk_group(
     struct group_coordinator *coordinator, const struct group_walk *walk)
 {
@@ -618,9 +618,9 @@ static void coordinator_downgrade(void *context, struct group *group, int64_t no
         group_coordinator_discard(coordinator, classic);
 }
 
-/* Replace a classic group by a consumer group. Returns NULL if this is not allowed, and then leaves
- * `*ret_error` unchanged. Also returns NULL if the new group could not be persisted, and then sets
- * `*ret_error`. */
+/* Replace a classic group by a consumer group, and return the new group. If the conversion is not
+ * allowed, returns NULL without setting `*ret_error`. If the new group cannot be persisted, sets
+ * `*ret_error` and returns NULL. */
 static struct group *coordinator_upgrade_group(
     struct group_coordinator *coordinator, struct group *group, int64_t now, int16_t *ret_error)
 {

@@ -9,8 +9,8 @@
  *                       the same bytes, so their rows are adjacent.
  *   STORE_OFFSET        key: group_partition.h; value: committed_offset.h
  *
- * Committed offsets exist only as rows. A group without members is soon removed from memory, and
- * then exists only as rows, too.
+ * Committed offsets are kept only in the store. A group without members is soon removed from
+ * memory, and is then kept only in the store, too.
  *
  * All functions must run on the event loop's thread.
  */
@@ -31,14 +31,14 @@ struct group_coordinator;
 struct request;
 struct write_batch;
 
-/* Functions that create and delete share groups. The folder broker/shares/ depends on this folder,
- * so the coordinator does not include its headers, but calls its functions through this table. */
+/* Functions that create and delete share groups. broker/shares/ depends on broker/groups/. To avoid
+ * a dependency cycle, the group coordinator calls the share code only through this table. */
 struct share_group_operations {
     struct group *(*make)(struct broker *broker, struct bytes id, struct group_owner *owner);
     /* Add the deletion of the group's share partitions (STORE_SHARE) to the write batch that
      * deletes the group. */
     void (*delete_rows)(struct broker *broker, struct write_batch *writes, struct bytes group);
-    /* Called after the group was deleted. Frees its state in memory. */
+    /* Called after the group was deleted. Frees the group's share state in memory. */
     void (*deleted)(struct broker *broker, struct bytes group);
 };
 
@@ -46,14 +46,14 @@ struct share_group_operations {
  * coordinator. */
 int group_coordinator_create(struct group_coordinator **ret_coordinator, struct broker *broker,
     const struct share_group_operations *shares) MUST_CHECK;
-/* Free the coordinator and its groups. Does not answer waiting requests, so close all connections
- * first, which cancels these requests. */
+/* Free the coordinator and its groups. This does not answer waiting requests. So close all
+ * connections first, to cancel those requests. */
 void group_coordinator_destroy(struct group_coordinator *coordinator);
-/* Make members' regular expressions match the topics again at their next heartbeat. Call this when
- * access rules have changed. */
+/* Make each group evaluate its members' regular expressions again at the next heartbeat. Call this
+ * when access rules have changed. */
 void group_coordinator_access_changed(struct group_coordinator *coordinator);
-/* Set the request that is being handled, or NULL afterwards. While it is set, regular expressions
- * of members match only topics that its client may describe. */
+/* Set the request that is being handled; pass NULL when it is done. While a request is set,
+ * members' regular expressions match only topics that the request's client may describe. */
 void group_coordinator_set_client(
     struct group_coordinator *coordinator, const struct request *request);
 
@@ -62,29 +62,29 @@ void group_coordinator_set_client(
 struct group *group_coordinator_find(struct group_coordinator *coordinator, struct bytes id);
 /* Return the group if it is in memory, else NULL. */
 struct group *group_coordinator_find_loaded(struct group_coordinator *coordinator, struct bytes id);
-/* Return the group with this id, even if it is of another kind. If there is no group with this id,
- * create a group of this kind. Returns NULL if a new group is needed, but groups and committed
- * offsets have reached their memory limit (state_limit.h). */
+/* Return the group with this id, whatever its kind. If no such group exists, create one of kind
+ * `kind`. Returns NULL if the group cannot be created because groups and committed offsets have
+ * reached their memory limit (state_limit.h). */
 struct group *group_coordinator_find_or_create(
     struct group_coordinator *coordinator, struct bytes id, enum group_kind kind);
-/* Create a group without members that has the id of `like`, but is of another kind. It is not in
- * the coordinator's lists yet: pass it to group_coordinator_replace, or free it with
+/* Create an empty group of kind `kind` with the same id as `like`. The new group is not in the
+ * coordinator's lists yet. Pass it to group_coordinator_replace, or free it with
  * group_coordinator_discard. */
 struct group *group_coordinator_new_group(
     struct group_coordinator *coordinator, const struct group *like, enum group_kind kind);
-/* Replace `old` by `group` in the store and in memory, and destroy `old`. No request may wait in
- * `old`. Returns a Kafka error code; after an error nothing has changed, and the caller still owns
- * `group`. */
+/* Replace `old` by `group` in the store and in memory, and destroy `old`. `old` must have no
+ * waiting requests. Returns a Kafka error code; after an error nothing has changed, and the caller
+ * still owns `group`. */
 int16_t group_coordinator_replace(
     struct group_coordinator *coordinator, struct group *old, struct group *group);
 void group_coordinator_discard(struct group_coordinator *coordinator, struct group *group);
-/* Return the consumer group for a heartbeat. If the member `joins`, a missing group is created, and
- * a classic group is converted if group.consumer.migration.policy allows it. Returns NULL after
- * setting `*ret_error`. */
+/* Return the consumer group for a heartbeat. If `joins` is set, a missing group is created, and a
+ * classic group is converted if group.consumer.migration.policy allows that. On failure, sets
+ * `*ret_error` and returns NULL. */
 struct consumer_group *group_coordinator_find_consumer_group(struct group_coordinator *coordinator,
     struct bytes id, bool joins, int64_t now, int16_t *ret_error);
-/* Replace a group of another kind, which must have no members, by a classic group. Returns NULL
- * after setting `*ret_error`; nothing has changed then. */
+/* Replace `group`, which must have no members, by a classic group. On failure, sets `*ret_error`,
+ * returns NULL and leaves the group unchanged. */
 struct group *group_coordinator_convert_to_classic(
     struct group_coordinator *coordinator, struct group *group, int16_t *ret_error);
 /* Return the settings that apply to the consumer group with this id. */
@@ -128,8 +128,8 @@ void group_coordinator_delete_offset(struct group_coordinator *coordinator,
  * damaged. */
 bool group_coordinator_parse_member_key(
     struct bytes key, struct bytes *ret_group, struct bytes *ret_member_id);
-/* Get the committed offset. Returns false if there is none. In both cases the response must wait
- * until `*ret_lsn` is durable (request_depends). */
+/* Get the committed offset. Returns false if there is none. Whatever the result, the caller must
+ * delay its response until `*ret_lsn` is durable (request_depends). */
 bool group_coordinator_get_offset(struct group_coordinator *coordinator, struct bytes group,
     const struct uuid *topic, int32_t partition, struct committed_offset *ret_offset,
     uint64_t *ret_lsn);

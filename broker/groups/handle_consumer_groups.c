@@ -200,7 +200,8 @@ static void heartbeat_apply(struct request *request, struct consumer_group *grou
     group_coordinator_set_client(coordinator, NULL);
     partition_set_done(&owned);
     bool filled = heartbeat_response_fill(request, group, &response);
-    /* The group was created for a member that may not join: remove it. */
+    /* If the group was created only for this heartbeat and the member was refused, remove the
+     * group. */
     if (response.error && group->member_count == 0 && group->base.lsn == 0)
         group_coordinator_drop(coordinator, body->group_id);
     else

@@ -5,9 +5,9 @@
  * response is sent when the deletion is durable. If the write-ahead log is full, the request waits
  * for space (request_park) and then starts again with the checks.
  *
- * Only groups without members can be deleted. OffsetDelete also works for groups of consumers that
- * have members, except for topics that a member is subscribed to (KIP-496). Both requests also
- * delete the offsets that open transactions would commit.
+ * Only groups without members can be deleted. OffsetDelete is also allowed while a group has
+ * members, if they are consumers. It then refuses topics that a member is subscribed to (KIP-496).
+ * Both requests also delete the offsets that open transactions would commit.
  */
 #include <errno.h>
 #include <string.h>

@@ -30,7 +30,7 @@
 
 /* ---- OffsetCommit ---- */
 
-/* Find a topic by its name. Requests of version 10 and up have its id instead of its name. */
+/* Find a topic by name, or by id in requests of version 10 and up. */
 static const struct topic *offsets_find_topic(
     struct request *request, struct bytes name, const struct uuid *id)
 {
@@ -44,8 +44,8 @@ struct commit_part {
     struct group_offset_client client;
 };
 
-/* Return the time at which an offset expires if the request sets a retention time, as versions 2 to
- * 4 can. Returns 0 if the request sets none; an expiry time is at least 1. */
+/* Return the time at which an offset expires, given the retention time that versions 2 to 4 can
+ * send. Returns 0 if the request has no retention time (-1). Any other result is at least 1. */
 static int64_t expire_time(int64_t now_ms, int64_t retention_ms)
 {
     if (retention_ms == -1)
@@ -73,10 +73,10 @@ static int16_t offset_commit_find_topic(struct request *request,
     return *ret_known ? KAFKA_ERROR_NONE : KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION;
 }
 
-/* Fill the response, which lists the partitions of the request. If `error` is set, every partition
- * gets it; otherwise those that the client may not commit or that do not exist get an error. Adds
- * the number of partitions without an error to *valid. Returns false if the response exceeds the
- * memory limit. */
+/* Fill the response with a row for each partition of the request. If `error` is set, every row gets
+ * that error. Otherwise a row gets an error only if its partition does not exist or the client
+ * lacks permission. Adds the number of rows without an error to *valid. Returns false if the
+ * response exceeds the memory limit. */
 static bool offset_commit_fill(struct request *request, int16_t error, int32_t *valid)
 {
     const struct offset_commit_request *body = request->body;
@@ -108,7 +108,8 @@ static bool offset_commit_fill(struct request *request, int16_t error, int32_t *
     return response->topics || body->topics_count <= 0;
 }
 
-/* Add an offset to the write batch if it is valid. */
+/* Check one partition's offset and, if it is valid, add it to the write batch. Returns a Kafka
+ * error code. */
 static int16_t offset_commit_partition(struct request *request, struct commit_part *part,
     const struct uuid *topic, const struct offset_commit_request_partition *partition)
 {
@@ -152,7 +153,7 @@ static void offset_commit_add(struct request *request, struct commit_part *part)
     }
 }
 
-/* Set the error of every partition that has none yet, and send the response. */
+/* Set `error` for every partition that has no error yet, and send the response. */
 static void offset_commit_refuse(struct request *request, int16_t error)
 {
     struct offset_commit_response *response = request->response;
@@ -255,8 +256,7 @@ static bool offset_fetch_partition(struct request *request, struct bytes group,
     bool there =
         group_coordinator_get_offset(request->broker->groups, group, id, partition, &offset, &lsn);
     if (!MUTANT(OFFSET_BEFORE_DURABLE))
-        /* Wait until the committed offset is durable or, if there is none, until its deletion
-         * is. */
+        /* Delay the response until the committed offset, or its deletion, is durable. */
         request_depends(request, lsn);
     if (!there || (MUTANT(EXPIRED_OFFSET_HIDDEN) && offset.expire_ms && request->version & 1 &&
                       offset.expire_ms <= clock_wall_ms(request->broker->platform->clock)))
@@ -339,8 +339,8 @@ static bool offset_fetch_wants_stable(const struct request *request)
     return ((const struct offset_fetch_request *)request->body)->require_stable;
 }
 
-/* Find the topic whose offsets the client asks for. If it does not exist or the client may not know
- * about it, sets *ret_id to NULL and returns the error code of its partitions. */
+/* Set *ret_id to the id of the requested topic. Sets it to NULL if the topic does not exist or the
+ * client may not describe it. Returns the Kafka error code for the topic's partitions. */
 static int16_t fetch_find_topic(struct request *request,
     const struct offset_fetch_request_topics *topic, const struct uuid **ret_id)
 {
@@ -410,8 +410,8 @@ static bool fetch_group_v8(struct request *request, const struct offset_fetch_re
     struct offset_fetch_request_topics *topics = group->topics;
     int32_t count = group->topics_count;
     to->group_id = group->group_id;
-    /* As in Kafka, only consumer groups check the client, by the member id and epoch that requests
-     * contain since version 9. */
+    /* As in Kafka, only consumer groups check the member id and epoch, which requests carry since
+     * version 9. */
     to->error_code = offset_fetch_check(request, group);
     if (to->error_code)
         return true;

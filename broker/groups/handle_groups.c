@@ -49,7 +49,7 @@ static bool instance_id_valid(struct bytes id)
     return !id.data || group_id_valid(id);
 }
 
-/* Set `to` to a copy of `from` that is valid as long as the response. If `from` is null, so is the
+/* Set `to` to a copy of `from` that is valid as long as the response. A null `from` gives a null
  * copy. Returns false if the request has failed. */
 static bool response_copy_bytes(struct request *request, struct bytes from, struct bytes *to)
 {
@@ -375,7 +375,7 @@ static bool describe_groups_members(struct request *request, const struct classi
         const struct classic_member *member = list_entry(node, struct classic_member, link);
         struct bytes nothing = bytes_of("", 0);
         CHECK(one); /* member_count is the length of the list */
-        /* As in Kafka, this is the previous assignment while the group rebalances. */
+        /* As in Kafka, a group that is rebalancing reports each member's previous assignment. */
         struct bytes assignment = member->assignment.data ? member->assignment : nothing;
         if (!group_response_copy_text(request, member->id, &one->member_id) ||
             !group_response_copy_text(request, member->instance_id, &one->group_instance_id) ||

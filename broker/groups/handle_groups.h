@@ -20,23 +20,23 @@ void handle_sync_group_response(
  * NULL. Returns false if the request has failed. */
 bool group_response_copy_text(struct request *request, const char *from, struct bytes *ret_text);
 
-/* Return the group for a response that shows its state, or NULL if it does not exist. The response
- * waits until that state, or the deletion of the group, is durable. */
+/* Return the group, or NULL if it does not exist. Also delays the response until the group's state,
+ * or the group's deletion, is durable. */
 struct group *group_for_response(struct request *request, struct bytes id);
 
-/* Return the error code if the client may not join the group, or may not describe a topic that it
- * subscribes to. */
+/* Check that the client may join the group and may describe each of `topics`. Returns a Kafka error
+ * code. */
 int16_t group_subscription_access(
     const struct request *request, struct bytes group, const struct bytes *topics, int32_t count);
-/* The error message for a group whose members have partitions of topics that the client may not
- * describe. */
+/* The error message for a client that describes a group but may not describe all topics that are
+ * assigned to the group's members. */
 #define GROUP_TOPICS_HIDDEN "The client may not describe all topics of the group's members."
 
-/* Return whether a member may use this group id: it must not be empty (as in Kafka) nor contain a
- * NUL. */
+/* Return whether a member may use this group id. The id must not be empty (as in Kafka), and must
+ * not contain a NUL. */
 bool group_id_valid(struct bytes id);
-/* Return whether the text is not null, but empty or only white space. Kafka refuses ids like
- * this. */
+/* Return whether the text is empty or only white space. A null text is not blank. Kafka refuses
+ * blank ids. */
 bool group_text_blank(struct bytes text);
 
 #endif

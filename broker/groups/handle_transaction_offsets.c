@@ -4,9 +4,9 @@
  * deleted when it is aborted.
  *
  * The transaction checks the producer id and epoch. If the request names a member, the group checks
- * it (KIP-447). Up to version 4, the client must first add the group to the transaction with
- * AddOffsetsToTxn; since version 5, TxnOffsetCommit itself adds the group. One write batch contains
- * all offsets and the new state of the transaction.
+ * that member (KIP-447). Up to version 4, the client must first add the group to the transaction
+ * with AddOffsetsToTxn; since version 5, TxnOffsetCommit itself adds the group. One write batch
+ * contains all offsets and the new state of the transaction.
  *
  * While the offsets are pending, OffsetFetch returns UNSTABLE_OFFSET_COMMIT to clients that require
  * stable offsets.
@@ -70,9 +70,10 @@ static int16_t transaction_offset_add(struct request *request, struct addition *
     return KAFKA_ERROR_NONE;
 }
 
-/* Fill the response, which lists the partitions of the request. If `error` is set, every partition
- * gets it; otherwise those that the client may not commit or that do not exist get an error. Adds
- * the number of partitions without an error to *valid. Returns false if the request has failed. */
+/* Fill the response with a row for each partition of the request. If `error` is set, every row gets
+ * that error. Otherwise a row gets an error only if its partition does not exist or the client
+ * lacks permission. Adds the number of rows without an error to *valid. Returns false if the
+ * request has failed. */
 static bool transaction_offsets_fill(struct request *request, int16_t error, int32_t *valid)
 {
     const struct txn_offset_commit_request *body = request->body;
@@ -123,7 +124,7 @@ static void transaction_offsets_add(struct request *request, struct addition *ad
     }
 }
 
-/* Set the error of every partition that has none yet, and send the response. */
+/* Set `error` for every partition that has no error yet, and send the response. */
 static void transaction_offsets_refuse(struct request *request, int16_t error)
 {
     struct txn_offset_commit_response *response = request->response;

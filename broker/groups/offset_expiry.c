@@ -120,7 +120,8 @@ static bool held_update_row(void *context, struct bytes key, struct bytes value,
     offset.held = !offset.held;
     if (!offset.held)
         offset.commit_ms = clock_wall_ms(broker->platform->clock);
-    /* This is not a new commit, so it must not supersede an open transaction's offset. */
+    /* Keep the LSN of the original commit. Otherwise this write would count as a newer commit and
+     * would supersede the offset of an open transaction. */
     offset.pending_lsn = committed_offset_commit_lsn(value, lsn);
     committed_offset_put(
         update->writes, place.group, &place.id.topic_id, place.id.partition, &offset);
@@ -128,8 +129,8 @@ static bool held_update_row(void *context, struct bytes key, struct bytes value,
     return update->bytes < EXPIRY_WRITE_BATCH_BYTES_MAX;
 }
 
-/* Update the stored `held` flag of each offset of a group. If a write fails, the next pass updates
- * the rest. */
+/* Make the stored `held` flag of each offset of the group agree with expiry->holds. If a write
+ * fails, the next pass updates the remaining offsets. */
 static void held_update(struct offset_expiry *expiry, const char *group)
 {
     struct out prefix = { 0 };
@@ -285,8 +286,8 @@ static void expiry_keep_pending(struct expiry_scan *scan)
 
 /* ---- examine one group ---- */
 
-/* Return whether the group has no members, and no member ids that were sent to clients and not used
- * yet (KIP-394). */
+/* Return whether the group has neither members nor pending members. A pending member has received a
+ * member id but has not joined with it yet (KIP-394). */
 static bool group_is_unused(const struct group *group)
 {
     if (MUTANT(EXPIRY_TAKES_ACTIVE_GROUP) || MUTANT(EXPIRY_KEEPS_EMPTY_GROUP))
@@ -341,8 +342,8 @@ static int expiry_commit(struct expiry_scan *scan, bool whole, bool *ret_deleted
     return 0;
 }
 
-/* Set where the pass continues: in this group, or with the next one. Called if the group was not
- * deleted. */
+/* Decide where the pass continues: in the same group, or with the next group. Called only if the
+ * group was not deleted. */
 static void expiry_continue(struct expiry_scan *scan, bool whole, const struct out *reached)
 {
     struct offset_expiry *expiry = scan->expiry;

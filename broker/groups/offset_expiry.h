@@ -10,10 +10,10 @@
  * group_retention). An offset is kept as long as an open transaction has a new offset for the same
  * partition. Offsets of deleted topics are deleted in any case.
  *
- * A reader of the embedded library is not a member of its group. Instead it puts a hold on the
- * group's offsets, which keeps them from expiring and is recorded in their rows. Their retention
- * begins when the reader is closed or, if the broker has stopped or crashed before, with the first
- * pass that finds no such reader.
+ * A reader of the embedded library is not a member of its group. Instead the reader puts a hold on
+ * the group's offsets. The hold is recorded in their rows and keeps them from expiring. The
+ * retention period begins when the reader is closed. If the broker stops or crashes first, the
+ * period begins with the first pass that finds no such reader.
  *
  * There is one difference from Apache Kafka. For a classic group whose members have left, Kafka
  * compares only the time since the group became empty, so an offset can be deleted seconds after a
@@ -43,7 +43,7 @@ void offset_expiry_destroy(struct offset_expiry *expiry);
 
 /* Keeps a group's offsets for some topics from expiring. The caller owns the names. */
 struct offset_hold {
-    struct list link; /* at shutdown, list_remove ends the hold without a write */
+    struct list link; /* at shutdown, just unlink: the offsets stay marked as held */
     const char *group;
     char *const *topics;
     size_t topic_count;

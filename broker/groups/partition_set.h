@@ -30,13 +30,13 @@ struct partition_set {
 
 void partition_set_done(struct partition_set *set);
 void partition_set_clear(struct partition_set *set);
-/* Append a partition. The order does not matter, and duplicates are allowed. Call
- * partition_set_sort before any other function. */
+/* Append a partition. Partitions may be added in any order and more than once. Afterwards, call
+ * partition_set_sort before using the set. */
 void partition_set_add(
     struct partition_set *set, const struct uuid *topic, int32_t index, int32_t epoch);
 void partition_set_sort(struct partition_set *set);
 void partition_set_copy(struct partition_set *to, const struct partition_set *from);
-/* Move the contents of `from`, which becomes empty, to `to`. */
+/* Move the contents of `from` to `to`, and leave `from` empty. */
 void partition_set_move(struct partition_set *to, struct partition_set *from);
 
 /* Return the partition in the set, or NULL. */
@@ -54,12 +54,13 @@ void partition_set_subtract(struct partition_set *set, const struct partition_se
 /* Add the partitions of `other`. Those in both sets keep the epoch that they have in `set`. */
 void partition_set_union(struct partition_set *set, const struct partition_set *other);
 
-/* Return how many partitions, from items[from] on, belong to the topic of items[from]. Use it to
- * iterate by topic. */
+/* Return how many partitions, from items[from] on, belong to the topic of items[from]. Use this
+ * function to iterate by topic. */
 size_t partition_set_run(const struct partition_set *set, size_t from);
 
-/* Write and read the form that the set has in rows: u32 number of topics; for each topic a 16-byte
- * id and a u32 number of partitions; for each partition i32 index and i32 epoch. */
+/* Serialize and deserialize a set for a stored row. The format is a u32 number of topics. Each
+ * topic has a 16-byte id and a u32 number of partitions. Each partition has an i32 index and an i32
+ * epoch. */
 void partition_set_put(struct out *out, const struct partition_set *set);
 void partition_set_read(struct cursor *cursor, struct partition_set *ret_set);
 

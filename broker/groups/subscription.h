@@ -1,10 +1,10 @@
 /*
- * subscription.h - the subscription of a consumer group member, which is a list of topic names and
- * a regular expression (KIP-848, SubscribedTopicRegex), and the topics that match it.
+ * subscription.h - finds the topics that a consumer group member is subscribed to. A subscription
+ * is a list of topic names and a regular expression (KIP-848, SubscribedTopicRegex).
  *
  * The expression must match the whole topic name. Kafka uses the syntax of RE2. Millrace uses PCRE2
- * without back references, which is equivalent for topic names. A matching algorithm without
- * backtracking, with limits on steps and memory, limits the cost of every expression.
+ * without back references, which is equivalent for topic names. Matching does not backtrack and has
+ * limits on steps and memory, so no expression can be very expensive.
  */
 #ifndef BROKER_GROUPS_SUBSCRIPTION_H
 #define BROKER_GROUPS_SUBSCRIPTION_H
@@ -33,8 +33,8 @@ bool name_list_equal(const struct name_list *a, const struct name_list *b);
 bool name_list_matches(const struct name_list *list, const struct bytes *names, size_t count);
 void name_list_copy(struct name_list *to, const struct name_list *from);
 size_t name_list_size(const struct name_list *list); /* memory in bytes */
-/* Write and read the form that the list has in rows: u32 number of names, then each name as a text
- * (group_put_blob). */
+/* Serialize and deserialize a list for a stored row. The format is a u32 number of names, then each
+ * name as written by group_put_blob. */
 void name_list_put(struct out *out, const struct name_list *list);
 void name_list_read(struct cursor *cursor, struct name_list *ret_list);
 
@@ -43,7 +43,8 @@ enum { REGEX_LEN_MAX = 1024 };
 /* Check a regular expression. If it is invalid, returns -EINVAL and sets `*why` to the reason,
  * which the caller must free. */
 int regex_check(struct bytes regex, char **why);
-/* Return the names of the topics that match: none if the expression is invalid. */
+/* Set `ret_list` to the names of the topics that match `regex`. An invalid expression matches no
+ * topic. */
 void regex_resolve(struct bytes regex, const struct topic_view *topics, struct name_list *ret_list);
 
 /* ---- subscribed topics ---- */
@@ -53,14 +54,15 @@ struct topic_list {
     size_t count, capacity;
 };
 void topic_list_done(struct topic_list *list);
-/* Append the topics with these names; names of missing topics are skipped. Call topic_list_sort
- * before any other function. */
+/* Append the topics with these names; names of missing topics are skipped. Afterwards, call
+ * topic_list_sort before using the list. */
 void topic_list_add(
     struct topic_list *list, const struct name_list *names, const struct topic_view *topics);
 void topic_list_sort(struct topic_list *list);
 /* Return the topic in the list, or NULL. */
 const struct topic_info *topic_list_find(const struct topic_list *list, const struct uuid *id);
-/* Return a hash of names, ids and partition counts: if it changes, a new assignment is needed. */
+/* Return a hash of the topics' names, ids and partition counts. A group needs a new assignment when
+ * this hash changes. */
 uint64_t topic_list_hash(const struct topic_list *list);
 
 #endif

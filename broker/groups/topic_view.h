@@ -28,8 +28,8 @@ struct topic_view {
     /* Find a topic. Return false if it does not exist. */
     bool (*by_name)(void *context, struct bytes name, struct topic_info *ret_topic);
     bool (*by_id)(void *context, const struct uuid *id, struct topic_info *ret_topic);
-    /* Get the topic after `after` in the order of names; NULL: get the first topic. Returns false
-     * if there is none. */
+    /* Get the topic whose name follows `after` in sorted order, or the first topic if `after` is
+     * NULL. Returns false if there is none. */
     bool (*next)(void *context, const char *after, struct topic_info *ret_topic);
     /* Return whether the client may describe the topic; regular expressions match only these
      * topics. NULL: all topics may be described. */
