@@ -6,8 +6,8 @@
  * applied. The changes are first made in memory and then committed in a write batch. The response
  * waits until they are durable. If the write-ahead log is full, the request waits for space, and
  * then commits the same changes again. If the write batch fails for another reason, the client gets
- * an error, although the changes remain in memory. The next write batch then includes them. If the
- * broker restarts before that, the records may be delivered again.
+ * an error, although the changes remain in memory. The next write batch then includes these
+ * changes. If the broker restarts before that, the records may be delivered again.
  */
 #include <errno.h>
 

@@ -9,21 +9,21 @@
  *                                              └─────────────────────────────┘
  *
  * PREPARE finds the log and the share partition of each partition in the session. READ reads the
- * logs one after the other. As in Fetch, it reads whole batches into buffers that the response
+ * logs one after the other. As in Fetch, READ puts whole batches into buffers that the response
  * later holds. If there are fewer than min_bytes, the request waits for new or released records, up
  * to max_wait_ms.
  *
  * Records are acquired in the same turn of the event loop in which the response is made. So nothing
- * is acquired for a connection that closes while the request waits, and two members that have read
- * the same batches share them. The response carries the batches from the first to the last acquired
- * record. max_records counts records, not bytes: how much to read is estimated from the average
- * size of the log's records.
+ * is acquired for a connection that closes while the request waits, and if two members have read
+ * the same batches, each record goes to only one member. The response carries the batches from the
+ * first to the last acquired record. max_records counts records, not bytes: how much to read is
+ * estimated from the average size of the log's records.
  *
  * Control batches are never delivered. If the group reads committed records, it gets neither
  * records beyond the last stable offset nor those of aborted transactions.
  *
- * The first fetch of a group returns records of one partition only, as in Kafka, so that members
- * which join a moment later find the other partitions unread.
+ * The first fetch of a group returns records of one partition only, as in Kafka, so that the other
+ * partitions are left for members that join a moment later.
  *
  * While a request waits or reads from disk, topics, share partitions and the session may be
  * deleted: PREPARE looks them up again after each wait, and ACQUIRE checks the session. If long
@@ -251,8 +251,8 @@ static void partition_read_done(struct log_read *read, int status)
     share_fetch_step(fetch);
 }
 
-/* Reads the partition's log. Returns false if the read is still running; then partition_read_done
- * continues. */
+/* Reads the partition's log. Returns false if the read is still running; partition_read_done then
+ * continues the fetch. */
 static bool partition_read(struct share_fetch_partition *partition)
 {
     struct share_fetch *fetch = partition->fetch;
@@ -289,8 +289,8 @@ static bool partition_read(struct share_fetch_partition *partition)
     return !fetch->reading;
 }
 
-/* Reads the logs of all partitions. Returns false if a read is still running; at its end
- * partition_read_done continues the fetch. */
+/* Reads the logs of all partitions. Returns false if a read is still running; partition_read_done
+ * then continues the fetch. */
 static bool share_fetch_read(struct share_fetch *fetch)
 {
     for (; fetch->next < fetch->partition_count; fetch->next++) {
@@ -368,7 +368,8 @@ static void share_fetch_wait(struct share_fetch *fetch, int64_t deadline_ns)
 
 /* ---- ACQUIRE ------------------------------------------------------------------------------- */
 
-/* Returns whether the group must not get the records of the batch. */
+/* Returns whether the batch must be hidden from the group. That applies to control batches and,
+ * with read_committed, to batches of aborted transactions. */
 static bool batch_is_undeliverable(
     const struct share_fetch_partition *partition, const struct batch_view *batch)
 {
@@ -457,8 +458,8 @@ static bool partition_acquire(struct share_fetch_partition *partition, int64_t *
     return filled;
 }
 
-/* Returns whether the buffer still matches the log and the share partition. Both may have changed
- * since the read. */
+/* Returns whether records can still be acquired from the partition's buffer. The log and the share
+ * partition may have changed since the buffer was read. */
 static bool partition_still_matches(const struct share_fetch_partition *partition)
 {
     return partition->buffer && partition->log && partition->entry && partition->entry->ready &&
@@ -527,8 +528,8 @@ static void share_fetch_refuse(struct share_fetch *fetch, int16_t code)
     request_finish(fetch->request);
 }
 
-/* Acquires records and responds. Returns false, without a response, if no records could be acquired
- * and the fetch may try again. If `last` is set, always responds. */
+/* Acquires records and sends the response. If no record could be acquired, returns false without
+ * responding, so that the fetch can try again. If `last` is set, responds even without records. */
 static bool share_fetch_acquire(struct share_fetch *fetch, bool last)
 {
     const struct share_fetch_request *body = share_fetch_body(fetch);

@@ -24,7 +24,8 @@ static const char assignor[] = "simple";
 
 /* ---- assigned partitions by topic ----------------------------------------------------------- */
 
-/* Returns the index after the last partition that has the same topic as the one at `from`. */
+/* Returns the index in member->assigned after the last partition of the same topic as
+ * member->assigned[from]. */
 static size_t assigned_topic_end(const struct share_member *member, size_t from)
 {
     size_t end = from;
@@ -42,8 +43,8 @@ static int32_t assigned_topic_count(const struct share_member *member)
     return count;
 }
 
-/* Copies the indexes of the assigned partitions that have the same topic as the one at `from`.
- * Returns false if the request has failed. */
+/* Copies the partition numbers of one topic, starting at member->assigned[from], into the request's
+ * arena. Returns false if the request has failed. */
 static bool assigned_partitions_fill(struct request *request, const struct share_member *member,
     size_t from, int32_t **ret_partitions, int32_t *ret_count)
 {
@@ -112,7 +113,8 @@ static struct bytes share_heartbeat_error(const struct share_group_heartbeat_req
     return (struct bytes){ 0 };
 }
 
-/* Returns the group. Creates it if the member joins. Returns NULL if the request was refused. */
+/* Returns the group of the heartbeat, and creates the group if needed when a member joins. If there
+ * is no such share group, refuses the request and returns NULL. */
 static struct share_group *share_heartbeat_group(struct request *request)
 {
     const struct share_group_heartbeat_request *body = request->body;

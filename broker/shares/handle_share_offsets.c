@@ -3,8 +3,8 @@
  * DeleteShareGroupOffsets (0): the start offsets of a share group.
  *
  * Alter and delete require a group without members. One write batch holds all changes, and the
- * response waits until it is durable. If the write-ahead log is full, the request waits for space
- * and then starts again.
+ * response waits until that write batch is durable. If the write-ahead log is full, the request
+ * waits for space and then starts again.
  */
 #include "broker/groups/group_coordinator.h"
 #include "broker/groups/handle_groups.h"
@@ -28,8 +28,9 @@ static struct share_group *share_group_find(struct request *request, struct byte
     return group;
 }
 
-/* Finds a topic on which the client may perform the operation. Sets *ret_topic to NULL if there is
- * none. Returns the error code for partitions that do not exist. */
+/* Looks up a topic. Sets *ret_topic to NULL if the topic does not exist or the client may not
+ * perform the operation on it. Always returns an error code, which the caller uses for each
+ * partition that it cannot find. */
 static int16_t offsets_topic(
     struct request *request, int32_t operation, struct bytes name, const struct topic **ret_topic)
 {
@@ -98,7 +99,8 @@ static void partition_visit(void *context, const struct uuid *topic, int32_t ind
     partition_set_add(context, topic, index, 0);
 }
 
-/* Adds each subscribed topic to `topics` once, as partition 0 of the topic. */
+/* Adds each subscribed topic to `topics` once. The set holds partitions, so partition 0 represents
+ * its topic. */
 static void subscribed_topics_collect(
     struct request *request, const struct share_group *group, struct partition_set *topics)
 {
@@ -240,9 +242,9 @@ static bool share_offsets_check_group(struct request *request, int32_t operation
     return false;
 }
 
-/* Commits the write batch. Returns true if the commit has started: *ret_lsn is then the end of the
- * write batch in the log, and the commit will finish the request. Returns false if the
- * request was finished, or was parked and `attempt` will run again. */
+/* Commits the write batch. Returns true if the commit has started; *ret_lsn is then the LSN at the
+ * end of the write batch, and the commit will finish the request. Returns false if the request is
+ * already finished or was parked. A parked request later calls `attempt` again. */
 static bool share_offsets_commit(struct request *request, struct commit *commit,
     void (*attempt)(struct request *request), int16_t *response_code, int32_t *response_rows,
     uint64_t *ret_lsn)

@@ -1,7 +1,7 @@
 /*
- * share_config.h - the configuration of a share group: the group's own value
- * (IncrementalAlterConfigs of the group) or else the broker's default. A group's value outside the
- * broker's current bounds, group.share.min.* and group.share.max.*, counts as the nearest bound.
+ * share_config.h - the settings of a share group. Each function returns the value that was set for
+ * the group (IncrementalAlterConfigs), or else the broker's default. A group's value is clamped to
+ * the broker's current group.share.min.* and group.share.max.*.
  */
 #ifndef BROKER_SHARES_SHARE_CONFIG_H
 #define BROKER_SHARES_SHARE_CONFIG_H
@@ -27,8 +27,8 @@ int8_t share_config_isolation(struct broker *broker, struct bytes group);
 bool share_config_allows_renewal(struct broker *broker, struct bytes group);
 
 enum share_reset { SHARE_RESET_LATEST, SHARE_RESET_EARLIEST, SHARE_RESET_DURATION };
-/* Returns where the group starts to read a partition. For SHARE_RESET_DURATION it starts with the
- * records of the last *ret_duration_ms milliseconds. */
+/* Returns where the group starts to read a partition. SHARE_RESET_DURATION means that the group
+ * starts with the records of the last *ret_duration_ms milliseconds. */
 enum share_reset share_config_reset(
     struct broker *broker, struct bytes group, int64_t *ret_duration_ms);
 /* Converts an ISO 8601 duration, PnDTnHnMn.nS, to milliseconds. Returns 0 if the text is invalid,

@@ -2,9 +2,9 @@
  * See share_coordinator.h.
  *
  * The first fetch of a share partition loads its entry from the store, or creates a new entry and
- * stores it. Every change of an entry ends in share_entry_update, which marks it dirty, updates its
- * deadline, and frees it when it is no longer needed. share_coordinator_save writes all dirty
- * entries, about one MiB per write batch.
+ * stores it. Every change of an entry ends in share_entry_update, which marks the entry dirty,
+ * updates its deadline, and frees the entry when it is no longer needed. share_coordinator_save
+ * writes all dirty entries, about one MiB per write batch.
  *
  * Failures:
  * - The write-ahead log is full: entries stay dirty, requests wait for space, and a timer tries
@@ -134,7 +134,7 @@ static void share_entry_free(struct share_entry *entry)
 }
 
 /* Marks the entry as dirty if it has unsaved changes, and sets its deadline. Frees the entry if it
- * is no longer needed. Call it after every change of entry->partition. */
+ * is no longer needed. Call this function after every change of entry->partition. */
 static void share_entry_update(struct share_entry *entry)
 {
     struct share_coordinator *shares = entry->shares;
@@ -228,7 +228,7 @@ static void share_entry_start_found(struct log_find_time *find, int status)
     struct log *log = topic ? topic_log(topic, entry->id.partition) : NULL;
     entry->finding_start = false;
     if (!log) {
-        /* The topic was deleted. Requests that use the entry check this themselves. */
+        /* The topic was deleted. Requests that use the entry detect the deletion themselves. */
         share_entry_update(entry);
         return;
     }

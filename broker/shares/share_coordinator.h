@@ -1,9 +1,9 @@
 /*
- * share_coordinator.h - keeps the state of all share partitions and share sessions (KIP-932): loads
- * and stores it, and releases records whose acquisition lock expires.
+ * share_coordinator.h - keeps the state of all share partitions and share sessions (KIP-932): it
+ * loads and stores that state, and releases records whose acquisition lock expires.
  *
- * A share partition is one partition as one group reads it. From the group's first fetch on, its
- * state (share_partition.h) is stored as a row of kind STORE_SHARE, with the key of
+ * A share partition is the state that one share group has for one partition. From the group's first
+ * fetch on, this state (share_partition.h) is stored as a row of kind STORE_SHARE, with the key of
  * group_partition.h. While a request uses the partition or a member holds records of it, the state
  * is also in memory, as a struct share_entry. Acquisitions are not stored: after a crash the
  * records are available again, with the delivery counts that were stored last. When the broker
@@ -106,7 +106,8 @@ bool share_session_add(struct share_coordinator *shares, struct share_session *s
     struct uuid topic, int32_t index);
 void share_session_forget(struct share_coordinator *shares, struct share_session *session,
     struct uuid topic, int32_t index);
-/* Moves the partition to the end of the session, so that the next fetch starts with others. */
+/* Moves the partition to the end of the session, so that the next fetch reads the other partitions
+ * first. */
 void share_session_move_last(struct share_session *session, struct uuid topic, int32_t index);
 /* Returns the epoch after `epoch`; after INT32_MAX comes 1. */
 int32_t share_session_next_epoch(int32_t epoch);
@@ -116,7 +117,8 @@ int32_t share_session_next_epoch(int32_t epoch);
 /* Returns the share partition from memory or from the store, or creates it. Returns NULL if
  * SHARE_ENTRIES_MAX is reached. The caller must call share_entry_close. A new share partition
  * starts at the offset that share.auto.offset.reset chooses. `ready` is false until this offset is
- * known, and `lsn` is 0 until it is stored. In both cases share_entry_wait waits for it. */
+ * known, and `lsn` is 0 until the offset is stored. Use share_entry_wait to wait for either
+ * step. */
 struct share_entry *share_entry_open(
     struct share_coordinator *shares, struct bytes group, struct log *log);
 void share_entry_close(struct share_entry *entry);
@@ -124,8 +126,8 @@ void share_entry_close(struct share_entry *entry);
 void share_entry_refresh(struct share_entry *entry, const struct log *log);
 /* Returns whether the limits allow a member to acquire records now. */
 bool share_entry_has_room(const struct share_entry *entry);
-/* Updates the lock timer and the number of ranges in memory after records were acquired. Call it
- * after each share_partition_acquire. */
+/* Updates the lock timer and the number of ranges in memory after records were acquired. Call this
+ * function after each share_partition_acquire. */
 void share_entry_acquired(struct share_entry *entry);
 /* Applies all acknowledgements in memory, or none if one of them is invalid. Call
  * share_coordinator_save to store them. Returns a Kafka error code. */
@@ -133,9 +135,9 @@ int16_t share_coordinator_acknowledge(struct share_coordinator *shares,
     const struct share_session *session, const struct log *log, const struct share_ack *acks,
     size_t ack_count);
 /* Commits all unsaved changes. Returns 0 on success; a response that shows the changes must then
- * wait until storage_appended_lsn is durable. Returns -EAGAIN if the write-ahead log is full: then
- * wait with request_park and call this function again. After any error the changes stay unsaved,
- * and a timer tries again. */
+ * wait until storage_appended_lsn is durable. Returns -EAGAIN if the write-ahead log is full; the
+ * caller should then use request_park and call this function again. After any error the changes
+ * stay unsaved, and a timer retries the commit. */
 int share_coordinator_save(struct share_coordinator *shares) MUST_CHECK;
 
 /* A request that waits for records of a share partition; the struct belongs to the caller. `wake`
@@ -163,13 +165,14 @@ void share_coordinator_each(struct share_coordinator *shares, struct bytes group
     void (*each)(void *context, const struct uuid *topic, int32_t index), void *context);
 /* Adds a new start offset of a share partition to the write batch. If `start` is negative, adds the
  * deletion of the partition's state instead. After the write batch is committed, call
- * share_coordinator_start_changed with the same `start`, which changes the state in memory. */
+ * share_coordinator_start_changed with the same `start` to update the state in memory. */
 void share_coordinator_put_start(struct write_batch *writes, struct bytes group,
     const struct uuid *topic, int32_t index, int64_t start);
 void share_coordinator_start_changed(struct share_coordinator *shares, struct bytes group,
     const struct uuid *topic, int32_t index, int64_t start, uint64_t lsn);
-/* Resets the group's share partitions of this topic in memory. Call it after the write batch that
- * deletes their rows was committed; `lsn` is the log position at which this write batch ends. */
+/* Resets the group's share partitions of this topic in memory. Call this function after the write
+ * batch that deletes their rows was committed; `lsn` is the log position at which this write batch
+ * ends. */
 void share_coordinator_topic_removed(
     struct share_coordinator *shares, struct bytes group, const struct uuid *topic, uint64_t lsn);
 

@@ -185,8 +185,8 @@ static struct share_topic share_topic_now(const struct share_group *group, char 
     return topic;
 }
 
-/* Returns whether a topic of the member was created, deleted or extended since the last assignment,
- * or is new to the group. */
+/* Returns whether one of the member's topics has changed since the last assignment: the topic was
+ * created, was deleted, got more partitions, or is new to the group. */
 static bool member_topics_moved(const struct share_group *group, const struct share_member *member)
 {
     for (size_t i = 0; i < member->topic_count; i++) {
@@ -202,8 +202,8 @@ static bool member_topics_moved(const struct share_group *group, const struct sh
     return false;
 }
 
-/* Returns when an assignment of the group first saw the topic. A group that was just loaded from
- * the store has no topics yet, so the topics of its members count as old. */
+/* Returns the time at which an assignment of the group first saw the topic. A group that was just
+ * loaded from the store does not know these times, so its topics count as seen long ago. */
 static int64_t topic_since(const struct share_group *group, const struct share_topic *topic,
     const struct share_topic *before, size_t before_count, int64_t now)
 {
@@ -251,19 +251,19 @@ struct sharing {
     const struct share_topic *topic;
     struct share_member **members; /* members that subscribe to the topic */
     size_t member_count;
-    /* If there are more members than partitions, each member chooses a partition. Otherwise each
-     * partition chooses a member. */
+    /* The fields below serve both cases of the assignor. If there are more members than partitions,
+     * each member chooses a partition. Otherwise each partition chooses a member. */
     size_t *loads; /* how often each member (or partition) was chosen */
     /* For each partition (or member): 1 + the index of the chosen member (or partition); 0: none
      * yet. */
     size_t *choices;
-    /* Each member (or partition) may be chosen `few` times; `more` of them may be chosen one more
-     * time. */
+    /* Each member (or partition) may be chosen `few` times. The division leaves a remainder, so
+     * `more` of them may still be chosen one extra time. */
     size_t few, more;
 };
 
-/* Counts a choice of member (or partition) `index`. Returns false if `few` and `more` do not allow
- * another choice. */
+/* Counts one more choice of the member (or partition) `index`. Returns false, and counts nothing,
+ * if that would exceed the limits `few` and `more`. */
 static bool load_add(struct sharing *sharing, size_t index)
 {
     if (sharing->loads[index] > sharing->few ||
@@ -483,7 +483,8 @@ void share_group_heartbeat(struct share_group *group, const struct share_heartbe
             group, mem_strndup((const char *)heartbeat->member_id.data, heartbeat->member_id.len));
     group->assignment_due |= member_update(group, member, heartbeat) || fresh;
     group_assign(group, now);
-    /* A heartbeat that contains the subscription gets a response that contains the assignment. */
+    /* Send the assignment if the member joins, sends its subscription, or may not know its current
+     * assignment. */
     ret->send_assignment = heartbeat->epoch == SHARE_EPOCH_JOIN || heartbeat->topic_count >= 0 ||
                            !member->assignment_sent || heartbeat->epoch != member->epoch;
     if (member->epoch != group->epoch) {

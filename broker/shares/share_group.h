@@ -9,16 +9,16 @@
  * heartbeat.
  *
  * A topic that is new to the group is assigned one interval later, so that members which subscribe
- * at about the same time share it from its first record on. Kafka behaves the same way, because its
- * coordinator first has to store the initial state of the topic.
+ * at about the same time share the topic from its first record on. Kafka behaves the same way,
+ * because its coordinator first has to store the initial state of the topic.
  *
  * A member need not revoke a partition before another member gets it: several members may read one
  * partition, and share_partition.h hands out its records one by one.
  *
- * The assignor ("simple") treats each topic on its own, unlike Kafka's. With fewer members than
- * partitions, each partition goes to one member; else each member gets one partition. The numbers
- * of partitions per member, or of members per partition, differ by at most one. As far as this rule
- * allows, members keep the partitions that they have.
+ * The assignor ("simple") assigns each topic separately, unlike Kafka's assignor. With fewer
+ * members than partitions, each partition goes to one member. Otherwise each member gets one
+ * partition. The numbers of partitions per member, or of members per partition, differ by at most
+ * one. As far as this rule allows, members keep the partitions that they have.
  *
  * Sources: KIP-932; Kafka 4.3's GroupMetadataManager (shareGroupHeartbeat).
  */
@@ -82,8 +82,8 @@ struct share_group {
     char **removed; /* ids of members whose rows have to be deleted */
     size_t removed_count, removed_capacity;
     bool changed; /* the group's own row has unsaved changes */
-    /* The members, their topics or a topic's partitions changed since the last assignment, or that
-     * assignment left out a topic because it was too new. */
+    /* A new assignment is needed. Set when the members, their subscriptions or a topic's partitions
+     * change. Also set when the last assignment left out a topic because the topic was too new. */
     bool assignment_due;
     int64_t next_assignment_at; /* the earliest time of the next assignment */
     const struct share_group_callbacks *callbacks;
@@ -111,8 +111,8 @@ struct share_heartbeat_response {
     bool send_assignment;              /* the response must carry member->assigned */
     int64_t wait_ns; /* time until the group's pending assignment; 0: none is pending */
 };
-/* Handles a heartbeat. The caller must have checked that its epoch is at least -1, that its ids are
- * not empty, and that it has topics if the member joins. */
+/* Applies a heartbeat to the group and fills `ret`. The caller must first check that the epoch is
+ * at least -1, that the ids are not empty, and that a joining member names topics. */
 void share_group_heartbeat(struct share_group *group, const struct share_heartbeat *heartbeat,
     int64_t now, struct share_heartbeat_response *ret);
 

@@ -90,7 +90,7 @@ static void range_cut(struct share_partition *partition, int64_t offset)
         heap_insert(&partition->locks, &rest->lock, range->lock.key);
 }
 
-/* Changes the state of a whole range; only SHARE_ACQUIRED uses `deadline`. */
+/* Changes the state of a whole range. `deadline` is used only if `state` is SHARE_ACQUIRED. */
 static void range_set(struct share_partition *partition, struct share_range *range,
     enum share_state state, uint64_t owner, int64_t deadline)
 {
@@ -123,8 +123,8 @@ static void start_offset_advance(struct share_partition *partition)
     }
 }
 
-/* Joins adjacent ranges in or next to [first, last] that are equal (range_equal). Then advances
- * start_offset. */
+/* Merges equal neighbors (range_equal) among the ranges that overlap or touch [first, last]. Then
+ * advances start_offset. */
 static void ranges_join(struct share_partition *partition, int64_t first, int64_t last)
 {
     int64_t from = first > partition->start_offset ? first - 1 : partition->start_offset;
@@ -202,8 +202,8 @@ struct acquiring {
     bool open; /* records may be added to the last row of `list` */
 };
 
-/* Marks the available and the new offsets of [first, last] as DONE. Acquired offsets keep their
- * state. */
+/* Marks the offsets in [first, last] as DONE, and extends end_offset if needed. Acquired offsets
+ * keep their state. */
 static void mark_undeliverable(struct acquiring *acquiring, int64_t first, int64_t last)
 {
     struct share_partition *partition = acquiring->partition;
@@ -249,7 +249,7 @@ static bool range_on_last_delivery(
            range->delivery_count + 1 >= acquiring->limits->delivery_count_max;
 }
 
-/* Returns how many records of the available range, from its first on, may be acquired. */
+/* Returns how many records may be acquired from the start of an available range. */
 static int64_t range_records(const struct acquiring *acquiring, const struct share_range *range)
 {
     const struct share_acquire_request *request = acquiring->request;
@@ -281,7 +281,8 @@ static void range_acquire(struct acquiring *acquiring, struct share_range *range
     acquired_row_add(acquiring, range->first, range->last, range->delivery_count);
 }
 
-/* Makes the offsets from end_offset to `last` available, but no more than may be acquired now. */
+/* Advances end_offset towards `last`, making the new offsets available. Adds no more offsets than
+ * may be acquired now. */
 static void end_offset_advance(struct acquiring *acquiring, int64_t last)
 {
     struct share_partition *partition = acquiring->partition;
@@ -354,8 +355,8 @@ static int8_t ack_type_at(const struct share_ack *ack, int64_t offset)
     return ack->types[ack->type_count == 1 ? 0 : offset - ack->first];
 }
 
-/* Returns the last offset, at most `last`, up to which all offsets have the same acknowledgement
- * type as `offset`. */
+/* Returns the last offset of the run that begins at `offset` and has one acknowledgement type. The
+ * result is at most `last`. */
 static int64_t ack_type_end(const struct share_ack *ack, int64_t offset, int64_t last)
 {
     int8_t response = ack_type_at(ack, offset);
@@ -378,7 +379,8 @@ static int ack_check_form(const struct share_partition *partition, const struct 
     return 0;
 }
 
-/* Checks that the owner holds the records. A gap may also name offsets that are DONE already. */
+/* Checks that `owner` holds all records that `ack` names. An acknowledgement of type SHARE_ACK_GAP
+ * may also name offsets that are already DONE. */
 static int ack_check(
     const struct share_partition *partition, uint64_t owner, const struct share_ack *ack)
 {
@@ -398,7 +400,8 @@ static int ack_check(
     return 0;
 }
 
-/* Makes the range available again, or DONE at the delivery count limit. */
+/* Makes the range available again. If the range has reached the delivery count limit, makes it DONE
+ * instead. */
 static void range_release(
     struct share_partition *partition, struct share_range *range, const struct share_limits *limits)
 {

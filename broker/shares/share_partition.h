@@ -16,8 +16,8 @@
  * records, and gaps from compaction. start_offset is the first offset that is not DONE.
  *
  * The owner of an acquired record is a number that the caller chooses; 0 means none. Times are
- * monotonic nanoseconds. Each acquisition counts as a delivery, however it ends, so a record that
- * crashes its consumers reaches the limit.
+ * monotonic nanoseconds. Every acquisition counts as a delivery, so even a record that crashes its
+ * consumers reaches the delivery count limit.
  *
  * Sources: KIP-932, KIP-1206 (record limit), KIP-1222 (renew), KIP-1226 (lag) and Kafka 4.3's
  * SharePartition. Two differences from Kafka: DONE offsets after start_offset do not count towards
@@ -47,7 +47,7 @@ enum share_ack_type {
 
 /* The group's configuration; it may change between calls. */
 struct share_limits {
-    /* most available and acquired records together: group.share.partition.max.record.locks */
+    /* limit on available plus acquired records: group.share.partition.max.record.locks */
     int64_t records_max;
     int32_t delivery_count_max; /* group.share.delivery.count.limit */
     int64_t lock_ns;            /* group.share.record.lock.duration.ms */
@@ -55,8 +55,8 @@ struct share_limits {
 
 struct share_partition {
     int64_t start_offset, end_offset; /* start ≤ end; `ranges` covers [start, end) */
-    /* struct share_range, ordered by first offset; adjacent ranges that differ only in their
-     * offsets are joined */
+    /* struct share_range, ordered by first offset. Adjacent ranges are merged if all their other
+     * fields are equal. */
     struct tree ranges;
     struct heap locks;                 /* locks of the acquired ranges, ordered by deadline */
     int64_t counts[SHARE_STATE_COUNT]; /* number of records in each state */
@@ -73,8 +73,8 @@ void share_partition_reset(struct share_partition *partition, int64_t start);
 /* Returns the offset from which to read the log for the next acquisition: the first available
  * record, or else end_offset. */
 int64_t share_partition_next_offset(const struct share_partition *partition);
-/* Returns whether records may be acquired: some are available, or fewer than records_max are
- * acquired, so that more may be read from the log. */
+/* Returns whether records may be acquired now. This is true if some records are available. It is
+ * also true if fewer than records_max are acquired, because then more may be read from the log. */
 bool share_partition_has_room(
     const struct share_partition *partition, const struct share_limits *limits);
 
@@ -110,7 +110,7 @@ struct share_acquired_list {
 };
 /* Acquires available records of the spans and appends them to `list`, at most limits->records_max
  * rows. A zeroed list is empty. A record that was delivered at least twice and has one delivery
- * left is acquired alone, so that a bad record does not use up the deliveries of others. */
+ * left is acquired alone, so that a bad record does not use up the deliveries of other records. */
 void share_partition_acquire(struct share_partition *partition,
     const struct share_acquire_request *request, const struct share_limits *limits, int64_t now,
     struct share_acquired_list *list);
@@ -122,9 +122,9 @@ struct share_ack {
     int32_t type_count;
 };
 /* Applies all acknowledgements, or none after an error. Ignores offsets below start_offset. Returns
- * -EINVAL if an acknowledgement is malformed, out of order, or beyond end_offset; -EPERM if the
- * owner does not hold one of the records (its lock may have expired), or if a record is named
- * twice. */
+ * -EINVAL if an acknowledgement is malformed, out of order, or beyond end_offset. Returns -EPERM if
+ * a record is named twice, or if `owner` does not hold a record (for example because the lock has
+ * expired). */
 int share_partition_acknowledge(struct share_partition *partition, uint64_t owner,
     const struct share_ack *acks, size_t ack_count, const struct share_limits *limits,
     int64_t now) MUST_CHECK;
@@ -143,8 +143,8 @@ bool share_partition_trim(struct share_partition *partition, int64_t log_start, 
 int64_t share_partition_lag(const struct share_partition *partition, int64_t log_end);
 
 /*
- * Write and read the stored form. Acquired records are stored as available, with their delivery
- * count.
+ * Encode and decode a partition for the store. Acquired records are stored as available, with their
+ * delivery count.
  *
  *     u8 1 | varlong start | varlong count of ranges
  *     for each range: varlong length | u8 done | varlong delivery count
