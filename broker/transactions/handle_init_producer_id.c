@@ -89,8 +89,8 @@ static void init_transactional(struct request *request)
     request_finish(request);
 }
 
-/* Return the error code if the client may not have a producer id. Without a transactional id, the
- * right to write to any topic suffices. */
+/* Returns 0 if the client may get a producer id, or else a Kafka authorization error. Without a
+ * transactional id, the right to write to any topic suffices. */
 static int16_t init_access_error(const struct request *request)
 {
     const struct init_producer_id_request *body = request->body;

@@ -169,9 +169,9 @@ static bool filter_states(struct request *request, struct filter *filter)
 /* Compiles the pattern, which must match the whole id. Returns -EINVAL if the pattern is invalid or
  * not supported.
  *
- * Kafka uses RE2 syntax. POSIX extended syntax means the same for patterns that are common for ids.
- * Back references and counts in braces are refused, because with them even a short pattern may take
- * very much time and memory. */
+ * Kafka uses RE2 syntax. Millrace uses POSIX extended syntax, which is equivalent for typical
+ * patterns. Back references and counts in braces are refused, because with them even a short
+ * pattern may take very much time and memory. */
 static int filter_pattern(struct filter *filter, struct bytes text)
 {
     if (!text.data || text.len == 0)
@@ -288,9 +288,9 @@ void handle_list_transactions(struct request *request)
 
 /* ---- WriteTxnMarkers ----------------------------------------------------------------------- */
 
-/* Checks a marker like Kafka's ProducerAppendInfo. With transaction version 2, the epoch of the
- * marker must be higher than the producer's, unless the transaction has already ended, and the
- * marker only repeats its end. Returns a Kafka error code. */
+/* Checks a marker as Kafka's ProducerAppendInfo does. With transaction version 2, the marker's
+ * epoch must be higher than the producer's. An equal epoch is allowed only for a repeated marker,
+ * when the transaction has already ended. Returns a Kafka error code. */
 static int16_t marker_error(
     const struct log *log, const struct write_txn_markers_request_writable_txn_marker *marker)
 {
@@ -341,8 +341,8 @@ static bool marker_rows(struct request *request,
     return true;
 }
 
-/* Fills the rows of one marker and appends it to the logs that accept it. Returns false if the
- * request has failed. */
+/* Fills the response rows of one marker, and appends the marker to each log that accepts it.
+ * Returns false if the request has failed. */
 static bool marker_fill(struct request *request, struct write_batch *writes, struct bytes batch,
     const struct write_txn_markers_request_writable_txn_marker *marker,
     struct write_txn_markers_response_writable_txn_marker_result *result)
@@ -363,8 +363,7 @@ static bool marker_fill(struct request *request, struct write_batch *writes, str
     return true;
 }
 
-/* Sets the error in the rows of all accepted markers after a failed commit, which has written
- * nothing. */
+/* Sets the error `code` in every row that has no error yet. Used when no marker was written. */
 static void markers_fail(struct write_txn_markers_response *response, int16_t code)
 {
     for (int32_t m = 0; m < response->markers_count; m++) {

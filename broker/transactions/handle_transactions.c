@@ -51,10 +51,10 @@ struct addition {
     struct add_partitions_to_txn_response_topic_result *results;
 };
 
-/* Finds a topic whose partitions the client may add. If there is none, sets *ret_topic to NULL or
- * to an internal topic and returns the error code of the partitions. Clients may not write to
- * internal topics. Only brokers send versions 4 and up, so their right is checked for the whole
- * request. */
+/* Looks up a topic whose partitions the client wants to add. Returns 0, or the Kafka error code for
+ * all partitions of the topic. Internal topics are refused, because clients may not write to them.
+ * Versions 4 and up come only from brokers; their right is checked once for the whole request, not
+ * here. */
 static int16_t addition_find_topic(
     struct request *request, struct bytes name, const struct topic **ret_topic)
 {
@@ -121,7 +121,7 @@ static bool addition_check_partitions(struct request *request, struct addition *
     return true;
 }
 
-/* Sets the error of every partition that has none yet. */
+/* Sets the error `code` for every partition that has no error yet. */
 static void addition_set_error(struct addition *addition, int16_t code)
 {
     for (int32_t t = 0; t < addition->topic_count; t++) {
@@ -147,8 +147,8 @@ static void addition_report_missing(struct request *request, struct addition *ad
     }
 }
 
-/* Runs the event of one transaction. Returns 0 if the result rows are filled or the request has
- * failed (*ret_failed); -EAGAIN if the write-ahead log is full. */
+/* Applies the event of one transaction and fills its result rows. Sets *ret_failed if the request
+ * has failed. Returns -EAGAIN if the write-ahead log is full, and 0 otherwise. */
 static int addition_run(struct request *request, struct addition *addition, bool *ret_failed)
 {
     struct transaction_effects effects;
@@ -251,9 +251,9 @@ void handle_add_partitions_to_txn(struct request *request)
 
 /* ---- AddOffsetsToTxn, EndTxn --------------------------------------------------------------- */
 
-/* Runs the event. ret_effects->error is an error code of the newest request version, which the
- * caller translates for older versions. Returns false if the write-ahead log is full; `again` will
- * be called when it has space. */
+/* Applies the event and commits its changes. ret_effects->error is an error code of the newest
+ * request version; the caller translates it for older versions. Returns false if the write-ahead
+ * log is full. The request is then parked, and `again` is called when there is space. */
 static bool transaction_run_event(struct request *request, struct bytes id,
     struct transaction_event *event, void (*again)(struct request *request),
     struct transaction_effects *ret_effects)

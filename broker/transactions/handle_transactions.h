@@ -16,8 +16,8 @@ struct request;
 int16_t transaction_code_for(int16_t code, int16_t version, int16_t knows_fenced);
 /* Returns the Kafka error code for a status of transaction_coordinator_step. */
 int16_t transaction_code_of(int status);
-/* Return the error code for a client that may not add offsets of the group to the transaction, or
- * 0. */
+/* Checks that the client may add offsets of the group to the transaction. Returns 0 or a Kafka
+ * authorization error. */
 int16_t transaction_offsets_refusal(
     const struct request *request, struct bytes transactional_id, struct bytes group);
 

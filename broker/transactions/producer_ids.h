@@ -24,8 +24,8 @@ int producer_ids_create(struct producer_ids **ret_ids, struct broker *broker) MU
 /* Frees the allocator. Does nothing for NULL. */
 void producer_ids_destroy(struct producer_ids *ids);
 /* Sets `ret_id` to the next id, and `ret_lsn` to the log position that must be durable before a
- * response with this id is sent. Returns -EAGAIN if the write-ahead log is full; -ERANGE if no ids
- * are left; or another error of commit_run. */
+ * response with this id is sent. Returns -ERANGE if no ids are left. Otherwise returns the result
+ * of commit_run, such as -EAGAIN if the write-ahead log is full. */
 int producer_ids_next(struct producer_ids *ids, int64_t *ret_id, uint64_t *ret_lsn) MUST_CHECK;
 
 #endif

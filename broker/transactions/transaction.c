@@ -12,10 +12,10 @@
  * If the epoch is not the current one, the response is PRODUCER_FENCED. A new producer raises the
  * epoch, which shuts out the old producer.
  *
- * Retries: a response may get lost after the new state was committed. A repeated init is recognised
- * by last_epoch; a repeated end of version 2 by the previous epoch or, when epochs ran out, by the
- * previous producer id. An end of version 1 keeps the epoch, so a repeated one is recognised only
- * by the state.
+ * Retries: a response may get lost after the new state was committed. A repeated init carries
+ * last_epoch. A repeated EndTxn of protocol version 2 carries the previous epoch, or the previous
+ * producer id if the epochs ran out. Version 1 keeps the epoch, so a repeated EndTxn is recognised
+ * only by the state.
  */
 #include "broker/transactions/transaction.h"
 
@@ -169,8 +169,9 @@ static void step_complete(const struct transaction *transaction,
         committed ? TRANSACTION_COMPLETE_COMMIT : TRANSACTION_COMPLETE_ABORT, now_ms);
 }
 
-/* Returns whether the client may use the producer id that it sends. It must be the current one, or
- * the previous one if that ran out of epochs. Before the first init, any id is allowed. */
+/* Returns whether the client may use the producer id that it sends. The id must be the current one.
+ * The previous id is also accepted if it ran out of epochs. Before the first init, any id is
+ * allowed. */
 static bool init_is_same_producer(
     const struct transaction *transaction, const struct transaction_event *event)
 {
@@ -211,8 +212,8 @@ static void step_init(const struct transaction *transaction, const struct transa
         effects_refuse(effects, KAFKA_ERROR_PRODUCER_FENCED);
         return;
     }
-    /* If the event has the epoch last_epoch, the client repeats its last init, and the current
-     * epoch stays. The client is not fenced: a new producer would have set last_epoch to -1. */
+    /* An event with the epoch last_epoch is a retry of the last init, so the current epoch stays.
+     * Such a client was not fenced, because a new producer would have set last_epoch to -1. */
     next->timeout_ms = event->timeout_ms;
     next->start_ms = -1;
     effects_change(transaction, effects, TRANSACTION_EMPTY, now_ms);
@@ -280,8 +281,9 @@ static void step_end_v2(const struct transaction *transaction,
         now->state == TRANSACTION_COMPLETE_COMMIT || now->state == TRANSACTION_COMPLETE_ABORT;
     bool rotated = now->previous_producer_id == event->producer_id && now->epoch == 0 &&
                    event->epoch == TRANSACTION_EPOCH_MAX;
-    /* Whether the end of the last transaction raised the epoch: then this event may be a retry of
-     * that end. If a new producer had raised the epoch since then, last_epoch would be -1. */
+    /* `raised` is true if ending the last transaction raised the epoch from the event's epoch. Then
+     * the event may be a retry of that EndTxn. If a new producer had raised the epoch since then,
+     * last_epoch would be -1. */
     bool raised = now->epoch == event->epoch + 1 &&
                   (now->last_epoch == event->epoch || MUTANT(END_BY_FENCED_PRODUCER));
     bool retry = over && (rotated || raised);

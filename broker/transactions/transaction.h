@@ -9,11 +9,12 @@
  *
  * (* only version 2 of the protocol. Retries, which change nothing, are left out.)
  *
- * transaction_step takes an event and the current time, and computes without changing anything: the
- * response, the new fields, and the markers to write. The caller commits all of it in one write
- * batch, and then calls transaction_apply. If the write batch is refused, nothing has changed. So a
- * transaction ends in one step, and Kafka's states PrepareCommit, PrepareAbort, PrepareEpochFence
- * and Dead do not occur. They are defined here because clients may filter by them.
+ * transaction_step takes an event and the current time, and computes the response, the new fields,
+ * and the markers to write. It changes nothing. The caller commits the fields and markers in one
+ * write batch, and then calls transaction_apply. If the write batch is refused, nothing has
+ * changed. So a transaction ends in one step, and Kafka's states PrepareCommit, PrepareAbort,
+ * PrepareEpochFence and Dead do not occur. They are defined here because clients may filter by
+ * them.
  *
  * Rules: KIP-98; KIP-360 (a producer recovers from an error with InitProducerId; last_epoch
  * distinguishes a retry of this request from a request of a fenced producer); KIP-890 (version 2:
@@ -46,8 +47,8 @@ enum transaction_state { /* the values are those of Kafka */
 /* Returns Kafka's name of the state, such as "CompleteCommit". */
 const char *transaction_state_name(enum transaction_state state);
 
-/* The last epoch that producers get. The epoch after it, INT16_MAX, is kept for the marker that
- * fences them. */
+/* The highest epoch that a producer can get. INT16_MAX is reserved for the marker that fences a
+ * producer with this epoch. */
 enum { TRANSACTION_EPOCH_MAX = INT16_MAX - 1 };
 /* The version of the protocol that an event uses: 1 before KIP-890, 2 since. */
 enum transaction_protocol { TRANSACTION_V1 = 1, TRANSACTION_V2 = 2 };
@@ -61,8 +62,8 @@ struct transaction_fields {
     /* `epoch` before it was last raised; -1 if a new producer raised it */
     int16_t last_epoch;
     int32_t timeout_ms;
-    /* Wall time when the transaction started and when the fields last changed. start_ms is -1 if
-     * there was no transaction since the last init. */
+    /* Wall times at which the transaction started (start_ms) and at which these fields last changed
+     * (update_ms). start_ms is -1 if there was no transaction since the last InitProducerId. */
     int64_t start_ms, update_ms;
 };
 
@@ -122,16 +123,17 @@ struct transaction_effects {
 /* Computes the effects of the event. Does not change the transaction. */
 void transaction_step(const struct transaction *transaction, const struct transaction_event *event,
     int64_t now_ms, struct transaction_effects *ret);
-/* Changes the transaction to the state in `effects`, whose `changed` must be set. If the new state
- * is ONGOING, adds the partitions of the event; otherwise removes all partitions. */
+/* Changes the transaction to the state in `effects`. Call this function only if effects->changed is
+ * set. If the new state is ONGOING, adds the partitions of the event; otherwise removes all
+ * partitions. */
 void transaction_apply(struct transaction *transaction, const struct transaction_event *event,
     const struct transaction_effects *effects);
 
 bool transaction_has_partition(
     const struct transaction *transaction, const struct topic_partition *part);
 
-/* Writes the stored form of the transaction: its current state if `event` and `effects` are NULL,
- * otherwise its state after the event. */
+/* Appends the stored form of the transaction to `out`. If `event` and `effects` are NULL, encodes
+ * the current state. Otherwise encodes the state after the event. */
 void transaction_encode(const struct transaction *transaction,
     const struct transaction_event *event, const struct transaction_effects *effects,
     struct out *out);

@@ -46,8 +46,8 @@ enum {
     EXPIRY_VISITS_MAX = 2000, /* ids visited per write batch */
     EXPIRY_PAUSE_MS = 10,
     RETRY_MS = 100,
-    /* Bytes of a write batch that ending a transaction may take for each partition, for each offset
-     * (in addition to its key and value), and for the state. */
+    /* Upper bounds, in bytes, for the write batch that ends a transaction: per partition, per
+     * offset (in addition to its key and value), and for the state. */
     PARTITION_COST = 256,
     OFFSET_COST = 256,
     STATE_COST = 1024,
@@ -239,8 +239,8 @@ static struct log *partition_log(
     return topic ? topic_log(topic, partition->partition) : NULL;
 }
 
-/* Appends a marker to every partition. `marker` gets the bytes, which must remain valid until
- * log_commit. */
+/* Appends a marker to every partition of the transaction. The marker is encoded into `marker`,
+ * which the caller must keep until log_commit. */
 static void markers_append(struct transaction_coordinator *coordinator,
     const struct transaction *transaction, const struct transaction_effects *effects,
     struct write_batch *writes, struct out *marker)
@@ -295,9 +295,9 @@ struct pending_walk {
     size_t cost;
 };
 
-/* Makes a pending offset the group's committed offset, with the LSN that it had when it was
- * pending. So if two transactions have an offset for the same partition, the offset that was sent
- * later remains, even if its transaction ends first. */
+/* Makes a pending offset the group's committed offset. The row records the LSN at which the offset
+ * became pending. So if two transactions have an offset for the same partition, the offset that was
+ * sent later wins, even if its transaction ends first. */
 static void pending_offset_commit(
     struct write_batch *writes, struct bytes committed_key, struct bytes value, uint64_t lsn)
 {
@@ -335,8 +335,8 @@ static bool pending_offset_end(void *context, struct bytes key, struct bytes val
     return true;
 }
 
-/* Adds the deletion or commit of all pending offsets of the producer's transaction to the write
- * batch. Returns how many bytes this takes. If `writes` is NULL, only counts them. */
+/* Adds to the write batch the changes that commit or delete all pending offsets of the producer.
+ * Returns the size of these changes in bytes. If `writes` is NULL, only computes the size. */
 static size_t pending_offsets_end(struct transaction_coordinator *coordinator, int64_t producer_id,
     struct write_batch *writes, bool committed)
 {
@@ -517,8 +517,8 @@ static int step_commit(struct transaction_coordinator *coordinator, struct trans
     return status;
 }
 
-/* Returns the log position of the newest state of the id, or of the last deletion if the id does
- * not exist. A response that shows the state waits until this position is durable. */
+/* Returns the LSN of the transactional id's newest state. If the id does not exist, returns the LSN
+ * of the last deletion. A response that shows the state waits until this LSN is durable. */
 static uint64_t state_lsn(const struct transaction_coordinator *coordinator, struct bytes id)
 {
     struct bytes value;
@@ -662,7 +662,8 @@ static bool expiry_visit(void *context, struct bytes key, struct bytes value, ui
         piece->stopped_at = key;
         return false;
     }
-    /* An id in memory was used recently; the next pass checks it again. */
+    /* Skip ids that are in memory, because they were used recently. The next pass checks them
+     * again. */
     if (!transaction_entry_find(coordinator, key) &&
         transaction_is_expired(coordinator, key, value))
         internal_row_delete(coordinator->broker, piece->writes, STORE_TRANSACTION, key);
@@ -697,7 +698,7 @@ static void expiry_fired(struct timer *timer)
 
 /* ---- create and destroy -------------------------------------------------------------------- */
 
-/* Returns how much of the transaction's timeout is left. */
+/* Returns the milliseconds until the transaction times out. */
 static int64_t timeout_left_ms(
     const struct transaction_coordinator *coordinator, const struct transaction_fields *now)
 {

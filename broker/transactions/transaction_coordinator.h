@@ -1,15 +1,15 @@
 /*
- * transaction_coordinator.h - keeps the state of all transactional ids (transaction.h): loads and
- * stores it, ends transactions that time out, and deletes ids that are no longer used.
+ * transaction_coordinator.h - keeps the state of all transactional ids (transaction.h): it loads
+ * and stores that state, ends transactions that time out, and deletes ids that are no longer used.
  *
- * A transaction ends with one write batch. It appends markers to all partitions of the transaction,
- * commits or deletes its pending offsets, and stores the new state. So a transaction ends
- * completely or not at all, even in a crash.
+ * A transaction ends with one write batch. That write batch appends markers to all partitions of
+ * the transaction, commits or deletes the pending offsets, and stores the new state. So a
+ * transaction ends completely or not at all, even in a crash.
  *
  * Rows of kind STORE_TRANSACTION hold the states (transaction_encode); the key is the transactional
- * id. Offsets of open transactions are pending. They are rows of kind STORE_TRANSACTION_OFFSET: the
- * key is the producer id (u64, big-endian) and then the key of group_partition.h, and the value is
- * that of a committed offset.
+ * id. Offsets that an open transaction will commit are called pending. They are rows of kind
+ * STORE_TRANSACTION_OFFSET: the key is the producer id (u64, big-endian) and then the key of
+ * group_partition.h, and the value is that of a committed offset.
  *
  * All functions run on the event loop's thread.
  */
@@ -34,15 +34,15 @@ enum { TRANSACTION_PARTITIONS_MAX = 1000000 };
 /* The coordinator epoch in markers. It never changes, because the coordinator never moves. */
 enum { TRANSACTION_COORDINATOR_EPOCH = 0 };
 
-/* Loads the open transactions. The broker with its storage and producer ids must outlive the
- * coordinator. Always returns 0. */
+/* Creates the coordinator and loads the open transactions. The broker, its storage and its producer
+ * id allocator must outlive the coordinator. Always returns 0. */
 int transaction_coordinator_create(
     struct transaction_coordinator **ret_coordinator, struct broker *broker) MUST_CHECK;
 /* Frees the coordinator. Does nothing for NULL. */
 void transaction_coordinator_destroy(struct transaction_coordinator *coordinator);
 
-/* Returns the transaction, which is valid until the next turn of the event loop, or NULL if there
- * is no such id. */
+/* Returns the transaction with this transactional id, or NULL if there is none. The pointer is
+ * valid until the next turn of the event loop. */
 struct transaction *transaction_coordinator_find(
     struct transaction_coordinator *coordinator, struct bytes id);
 /* Calls `each` for every transactional id, in byte order. `each` must not call log_commit. */
@@ -52,18 +52,18 @@ void transaction_coordinator_each(const struct transaction_coordinator *coordina
 /* Applies the event, and commits all its changes in one write batch. TRANSACTION_INIT creates the
  * transactional id if it does not exist. The function sets event->new_producer_id itself.
  *
- * Returns 0 if ret_effects has the response, which may be an error code; send it when *ret_lsn is
- * durable. After any other status nothing has changed: -EAGAIN if the write-ahead log is full (wait
- * with request_park); -E2BIG if TRANSACTION_PARTITIONS_MAX or the memory limit is reached, or if
- * the transaction would become too large to be ended with one write batch; or another error of
- * log_commit. */
+ * Returns 0 if ret_effects has the response, which may be a Kafka error. Send the response when
+ * *ret_lsn is durable. After any other status, nothing has changed. -EAGAIN means that the
+ * write-ahead log is full; wait with request_park. -E2BIG means that TRANSACTION_PARTITIONS_MAX or
+ * the memory limit is reached, or that one write batch could no longer end the transaction. Other
+ * errors come from log_commit. */
 int transaction_coordinator_step(struct transaction_coordinator *coordinator, struct bytes id,
     struct transaction_event *event, struct transaction_effects *ret_effects,
     uint64_t *ret_lsn) MUST_CHECK;
 
-/* The two halves of transaction_coordinator_step, for callers that add the event to their own write
- * batch. Only for TRANSACTION_ADD and TRANSACTION_VERIFY. transaction_coordinator_fill adds the new
- * state to `writes` and sets the response. If effects->changed is set, call
+/* Do the work of transaction_coordinator_step in two calls, for callers that have their own write
+ * batch. The event must be TRANSACTION_ADD or TRANSACTION_VERIFY. transaction_coordinator_fill adds
+ * the new state to `writes` and sets the response. If effects->changed is set, call
  * transaction_coordinator_apply after the write batch is committed, and apply no other event in
  * between. `more` is the sum of the results of transaction_put_offset for this write batch. Returns
  * -E2BIG in the same cases as transaction_coordinator_step. */
@@ -78,17 +78,18 @@ void transaction_coordinator_apply(struct transaction_coordinator *coordinator, 
 /* Returns the partition of __consumer_offsets that represents the offsets of a group in a
  * transaction. */
 struct topic_partition transaction_offsets_partition(struct bytes group);
-/* Adds a pending offset to the write batch: it becomes the group's committed offset when the
- * producer's open transaction is committed. Returns how many bytes to reserve for this offset in
- * the write batch that ends the transaction: add them to `more` of transaction_coordinator_fill. */
+/* Adds a pending offset to the write batch. The offset becomes the group's committed offset when
+ * the producer's open transaction is committed. Returns how many bytes the offset will need in the
+ * write batch that ends the transaction. Add this number to the argument `more` of
+ * transaction_coordinator_fill. */
 size_t transaction_put_offset(struct write_batch *writes, int64_t producer_id, struct bytes group,
     const struct uuid *topic, int32_t partition, const struct committed_offset *offset);
 /* Returns whether an open transaction has an offset of the group for the partition. */
 bool transaction_coordinator_offset_is_pending(struct transaction_coordinator *coordinator,
     struct bytes group, const struct uuid *topic, int32_t partition);
 /* Calls `each` for every pending offset of the group, with the key of group_partition.h. `each`
- * must not call log_commit. Returns the number of open transactions, which is a measure of the work
- * that the call did. */
+ * must not call log_commit. Returns the number of open transactions, so that the caller can
+ * estimate the cost of the call. */
 size_t transaction_coordinator_each_pending_offset(struct transaction_coordinator *coordinator,
     struct bytes group, void (*each)(void *context, struct bytes key), void *context);
 /* Returns whether an open transaction has offsets for the group. */
