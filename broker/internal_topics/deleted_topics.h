@@ -37,8 +37,9 @@ void deleted_topics_destroy(struct deleted_topics *deleted);
 /* Adds a row with the topic's name to the write batch that deletes the topic. */
 void deleted_topics_add(
     struct deleted_topics *deleted, struct write_batch *writes, const struct topic *topic);
-/* Starts a scan of the committed offsets if the change has added a row that deleted_topics_add
- * wrote. Call this function after every change of a row of kind STORE_INTERNAL_TOPIC. */
+/* Starts a scan of the committed offsets if `change` adds the row of a deleted topic
+ * (deleted_topics_add). Call this function after every change of a row of kind
+ * STORE_INTERNAL_TOPIC. */
 void deleted_topics_changed(struct deleted_topics *deleted, const struct store_change *change);
 /* Returns the name of a deleted topic, valid until the next log_commit. Returns null if the topic
  * is unknown or its offsets are already removed. */

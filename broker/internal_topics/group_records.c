@@ -1,9 +1,10 @@
 /*
  * See group_records.h.
  *
- * The kind of a member's records follows from the row of its group, which is always stored first.
- * Rows that cannot be read, for example those of a newer broker, are left out. All memory for a
- * record comes from one arena that is freed at the end of the call.
+ * The record types of a member depend on the kind of its group. The kind is read from the group's
+ * row, which is always stored before the member's row. Rows that cannot be read, for example those
+ * of a newer broker, are left out. All memory for a record comes from one arena that is freed at
+ * the end of the call.
  */
 #include "broker/internal_topics/group_records.h"
 
@@ -196,8 +197,8 @@ static void consumer_write(struct writing *writing, struct bytes value)
         &consumer_group_target_assignment_metadata_value_message, &target);
 }
 
-/* Returns the topics that match the expression, or NULL if the group has not matched it with the
- * topics since the broker started. */
+/* Returns the group's entry for a regular expression, which lists the matching topics. Returns NULL
+ * if the group has not evaluated the expression since the broker started. */
 static const struct consumer_regex *regex_find(
     const struct writing *writing, const char *regex, int64_t *ret_version, int64_t *ret_since_ms)
 {

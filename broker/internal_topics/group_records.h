@@ -34,8 +34,8 @@ struct broker;
 struct message;
 
 /* Adds a record. Its key is `key_type` and the encoded key, its value is `version` and the encoded
- * value. If `value_message` is NULL, the record is a tombstone. Leaves out a record that cannot be
- * encoded, which does not happen for data that clients have sent. */
+ * value. If `value_message` is NULL, the record is a tombstone. A record that cannot be encoded is
+ * left out; data that came from clients can always be encoded. */
 void internal_record_add(struct virtual_records *to, int16_t key_type,
     const struct message *key_message, const void *key, int16_t version,
     const struct message *value_message, const void *value);

@@ -74,8 +74,8 @@ static int64_t offset_time(void *context, struct bytes key, struct bytes value)
 
 enum { NAME_SIZE = 37 };
 
-/* Returns the name of the topic. If the topic was deleted and its name is no longer stored, writes
- * its id in hexadecimal to `buffer` and returns that. */
+/* Returns the name of the topic. If the topic was deleted and its name is no longer stored, returns
+ * the topic id in hexadecimal instead, written into `buffer`. */
 static struct bytes topic_name(
     const struct internal_topics *topics, const struct uuid *id, char buffer[NAME_SIZE])
 {
@@ -212,8 +212,8 @@ static void transaction_fill(const struct internal_topics *topics,
         mem_zalloc(transaction->partition_count + 1, sizeof(*record->transaction_partitions));
     int32_t *numbers = mem_zalloc(transaction->partition_count + 1, sizeof(*numbers));
     partitions_write(topics, transaction, record, numbers);
-    /* If there are partitions, the first row points to `numbers`, and transaction_write frees the
-     * array. */
+    /* If the record has partitions, its first row points to `numbers`, and transaction_write frees
+     * that array. Otherwise free it here. */
     if (!record->transaction_partitions_count)
         mem_free(numbers);
 }
@@ -380,8 +380,8 @@ static void partition_ends_repair(
 }
 
 /* Commits the 'S' row, which marks that the topic exists for clients, and repairs the ends of the
- * topic's partitions. If the commit fails, it is tried again at the next start of the broker, or
- * when the next client asks for the topic. */
+ * topic's partitions. A failed commit is retried at the next start of the broker, or when the next
+ * client asks for the topic. */
 static void internal_topic_mark(struct internal_topics *topics, unsigned topic)
 {
     struct commit *commit = commit_create_background(topics->broker);
@@ -392,9 +392,9 @@ static void internal_topic_mark(struct internal_topics *topics, unsigned topic)
 
 /* ---- create and destroy -------------------------------------------------------------------- */
 
-/* Returns the lowest possible end offset of the partitions. Data of older versions has no
- * tombstones for deleted rows, and only the lsn of the newest deletion is known. So no partition
- * may end before this lsn. */
+/* Returns the lowest end offset that a partition of the topic may have. Older versions of Millrace
+ * stored no tombstones for deleted rows, only the lsn of the newest deletion. With such data, no
+ * partition may end before that lsn. */
 static uint64_t least_end(const struct internal_topics *topics, unsigned topic)
 {
     uint64_t end = 0;

@@ -38,23 +38,23 @@ struct write_batch;
 /* Creates __consumer_offsets and __transaction_state, and indexes their rows in the broker's
  * storage. */
 struct internal_topics *internal_topics_create(struct broker *broker);
-/* Adds tombstones that are missing in data of older versions. Call it after the group coordinator
- * was created and before clients connect. */
+/* Adds tombstones that are missing in data of older versions. Call this function after the group
+ * coordinator was created and before clients connect. */
 void internal_topics_start(struct internal_topics *topics);
-/* Frees the topics. Call it before the storage is destroyed. Does nothing for NULL. */
+/* Frees the topics. Call this function before the storage is destroyed. Does nothing for NULL. */
 void internal_topics_destroy(struct internal_topics *topics);
-/* Updates the indexes. Call it after every change of the store. */
+/* Updates the indexes of both topics. Call this function after every change of the store. */
 void internal_topics_store_changed(
     struct internal_topics *topics, const struct store_change *change);
-/* Adds the deletion of a row to the write batch, with tombstones if one of the topics shows the
- * row. */
+/* Adds the deletion of a row to the write batch. If the row appears as records in an internal
+ * topic, also adds tombstones for those records. */
 void internal_topics_delete(
     struct internal_topics *topics, struct write_batch *writes, uint16_t kind, struct bytes key);
-/* Adds a row to the write batch that deletes a topic, so that the topic's committed offsets are
- * deleted later. */
+/* Records that the topic is deleted, so that its committed offsets are deleted later. `writes` is
+ * the write batch that deletes the topic. */
 void internal_topics_delete_topic(
     struct internal_topics *topics, struct write_batch *writes, const struct topic *topic);
-/* Wakes fetches that wait for new records. Call it once per turn of the event loop. */
+/* Wakes fetches that wait for new records. Call this function once per turn of the event loop. */
 void internal_topics_wake_readers(struct internal_topics *topics);
 /* Makes the internal topic with this name exist for clients. Returns false if there is no internal
  * topic with this name, or if an ordinary topic already has the name. */

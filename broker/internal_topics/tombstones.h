@@ -34,7 +34,7 @@ enum {
     TOMBSTONES_PAUSE_MS = 10,     /* pause between two write batches */
 };
 
-/* The function of internal_topics.c that tombstones.c calls. */
+/* A callback into internal_topics.c, and its context. */
 struct tombstones_topics {
     void *context;
     /* Returns whether the row with this lsn is the newest one of the partition. */
@@ -47,8 +47,8 @@ void tombstones_destroy(struct tombstones *tombstones);
 /* Adds a tombstone row for the keys of `records` to the write batch. */
 void tombstones_put(struct tombstones *tombstones, struct write_batch *writes, uint8_t topic,
     int32_t partition, const struct virtual_records *records);
-/* Schedules the removal of old rows if all rows take too much memory. Call it after a tombstone row
- * was added or removed. */
+/* Schedules the removal of old tombstone rows if they take too much memory in total. Call this
+ * function after a tombstone row was added or removed. */
 void tombstones_changed(struct tombstones *tombstones);
 
 /* Reads the topic and partition from a key. Returns false if it is not the key of a tombstone

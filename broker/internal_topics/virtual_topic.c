@@ -82,8 +82,8 @@ static struct virtual_entry *virtual_entry_remove(struct virtual_partition *part
     return entry;
 }
 
-/* Inserts the entry. If another entry has the same lsn, which happens only if the store is damaged,
- * frees the new entry instead. */
+/* Inserts the entry into the index. If the index already has an entry with the same lsn, frees the
+ * new entry instead. That happens only if the store is damaged. */
 static void virtual_entry_insert(struct virtual_partition *partition, struct virtual_entry *entry)
 {
     if (tree_find(&partition->entries, &entry->lsn)) {
@@ -121,8 +121,9 @@ static struct virtual_partition *virtual_partition_find(
     return index >= 0 && index < settings->partitions ? &virtual->partitions[index] : NULL;
 }
 
-/* Updates the index and returns the partition, or NULL if the row is not in this topic. A deletion
- * does not change the end offset, because the tombstone is a row of its own. */
+/* Applies a change of the store to the index. Returns the affected partition, or NULL if the row is
+ * not in this topic. A deletion does not change the end offset, because the tombstone is a separate
+ * row. */
 static struct virtual_partition *change_apply(
     struct virtual_topic *virtual, const struct store_change *change)
 {
@@ -456,7 +457,8 @@ static void virtual_topic_find_cancel(void *context, struct log_find_time *find)
 
 /* ---- create and destroy -------------------------------------------------------------------- */
 
-/* Returns an id that never changes in a cluster, because committed offsets refer to it. */
+/* Returns the id of the topic, derived from the cluster id and the topic's name. The id must never
+ * change, because committed offsets refer to it. */
 static struct uuid topic_id(const struct virtual_topic *virtual)
 {
     struct out text = { 0 };

@@ -7,9 +7,9 @@
  * lsn - n to lsn - 1. So offsets never repeat, they have gaps, and a reader at the end of the
  * partition sees each new change.
  *
- * A deleted row has no records any more. So the write batch that deletes it also stores a row of
- * another kind, which contains the tombstones (virtual_topic_tombstones). This way there is always
- * a record just before the end offset of a partition.
+ * A deleted row has no records any more. So the write batch that deletes the row also stores a
+ * separate row that contains the tombstones (virtual_topic_tombstones). This way there is always a
+ * record just before the end offset of a partition.
  *
  * The callbacks of struct virtual_topic_kind decide what the records contain (internal_topics.c).
  *
@@ -44,17 +44,18 @@ struct virtual_records {
     } records[VIRTUAL_TOPIC_RECORDS_MAX];
 };
 
-/* How rows of one kind become records. The callbacks get key and value as they are in the store,
- * and skip a row that they cannot read. */
+/* Callbacks that turn the rows of one kind into records. They get key and value as stored, and must
+ * skip a row that they cannot decode. */
 struct virtual_topic_kind {
     uint16_t kind; /* enum store_kind */
     /* Returns the partition that has the row's records, or -1 if there is none. */
     int32_t (*partition)(void *context, struct bytes key);
     /* Returns the timestamp of the row's records. */
     int64_t (*time_ms)(void *context, struct bytes key, struct bytes value);
-    /* Adds the row's records, or their tombstones if the row is about to be deleted (`deleted`): at
-     * most VIRTUAL_TOPIC_RECORDS_MAX. While a row is unchanged, records may only be added or
-     * removed at the front, so that the last record keeps its offset. */
+    /* Adds the row's records to `to`, at most VIRTUAL_TOPIC_RECORDS_MAX. If `deleted` is set, the
+     * row is about to be deleted, so the callback adds tombstones instead. Calls for an unchanged
+     * row may differ only by adding or removing records at the front. This way the last record
+     * keeps its offset. */
     void (*write)(void *context, struct bytes key, struct bytes value, bool deleted,
         struct virtual_records *to);
 };
@@ -77,24 +78,24 @@ struct virtual_topic;
  * virtual_topic_show. `settings` must outlive the topic. */
 struct virtual_topic *virtual_topic_create(const struct virtual_topic_settings *settings,
     struct platform *platform, struct storage *storage);
-/* Frees the topic. Call it after the last read and before the storage is destroyed. Does nothing
- * for NULL. */
+/* Frees the topic. Call this function after the last read and before the storage is destroyed. Does
+ * nothing for NULL. */
 void virtual_topic_destroy(struct virtual_topic *virtual);
-/* Makes the topic exist for clients. Returns NULL if an ordinary topic already has its name, which
- * is logged once. */
+/* Makes the topic visible to clients, and returns it. If an ordinary topic already has the name,
+ * returns NULL and logs a warning the first time. */
 struct topic *virtual_topic_show(struct virtual_topic *virtual);
 bool virtual_topic_is_shown(const struct virtual_topic *virtual);
 /* Updates the index after a change of the store. Ignores changes of rows that this topic does not
  * show. */
 void virtual_topic_store_changed(struct virtual_topic *virtual, const struct store_change *change);
-/* Wakes fetches that wait for partitions which have changed. Call it once per turn of the event
- * loop. */
+/* Wakes fetches that wait for partitions which have changed. Call this function once per turn of
+ * the event loop. */
 void virtual_topic_wake_readers(struct virtual_topic *virtual);
 
-/* Returns the tombstones for a row's records, and sets `ret_partition` to their partition. Call it
- * before the row is deleted, and add the tombstones to the same write batch. If the row is not in
- * this topic, the result has count 0 and `ret_partition` is not set. The result is valid until the
- * next call. */
+/* Returns the tombstones for a row's records, and sets `ret_partition` to their partition. Call
+ * this function before the row is deleted, and add the tombstones to the same write batch. If the
+ * row is not in this topic, the result has count 0 and `ret_partition` is not set. The result is
+ * valid until the next call. */
 const struct virtual_records *virtual_topic_tombstones(
     struct virtual_topic *virtual, uint16_t kind, struct bytes key, int32_t *ret_partition);
 /* Returns whether the newest row of the partition has this lsn. */
@@ -103,7 +104,7 @@ bool virtual_topic_ends_at(const struct virtual_topic *virtual, int32_t partitio
  * empty. */
 bool virtual_topic_end_has_record(const struct virtual_topic *virtual, int32_t partition);
 
-/* Appends a record. For use in the `write` callbacks. If `value` has no data, the record is a
+/* Appends a record; meant for the `write` callbacks. If value.data is NULL, the record is a
  * tombstone. */
 void virtual_record_add(struct virtual_records *to, struct bytes key, struct bytes value);
 
