@@ -138,8 +138,8 @@ const char *config_view_topic_value(const struct topic_config_key *key,
     return NULL;
 }
 
-/* Returns the value that the key has in topics that do not set it, and its source: a key of the
- * broker, or the default. */
+/* Returns the value that the key has in topics that do not set it. The result also names the source
+ * of the value, which is a broker key or the default. */
 static struct config_synonym config_view_nearest(
     const struct broker *broker, const struct topic_config_key *key)
 {
@@ -150,9 +150,9 @@ static struct config_synonym config_view_nearest(
     return count ? links[0] : (struct config_synonym){ .origin = ORIGIN_DEFAULT };
 }
 
-/* Prints the items of a list in the order in which they were set, without blanks and duplicates,
- * because tools compare the result with the text that they set. The lists are short, so a quadratic
- * search is fast enough. */
+/* Prints the items of a list without blanks and duplicates. Keeps the order in which they were set,
+ * because tools compare the result with the text that they sent. The lists are short, so a
+ * quadratic search is fast enough. */
 static void config_view_print_list(const char *given, struct out *out)
 {
     struct text_list parts = { 0 };

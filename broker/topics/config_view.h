@@ -10,19 +10,20 @@
 
 struct request;
 
-/* Return 0 if the client may perform OPERATION_DESCRIBE_CONFIGS or OPERATION_ALTER_CONFIGS on a
- * resource of a type such as RESOURCE_TOPIC, else the error code of the refusal. */
+/* Checks that the client may perform `operation` (OPERATION_DESCRIBE_CONFIGS or
+ * OPERATION_ALTER_CONFIGS) on a resource. `type` is a resource type such as RESOURCE_TOPIC. Returns
+ * 0 or a Kafka authorization error. */
 int16_t config_view_refusal(
     const struct request *request, int32_t operation, int8_t type, struct bytes name) MUST_CHECK;
-/* Copies the values that are set on a resource into the request's arena. The response will wait
- * until they are durable. Returns false if the request has failed. */
+/* Copies the values that are set on a resource into the request's arena. Also delays the response
+ * until these values are durable. Returns false if the request has failed. */
 bool config_view_read(struct request *request, int8_t type, struct bytes name,
     struct config_entries *ret_list) MUST_CHECK;
 /* Returns whether DescribeConfigs lists the key even if it has no value. Kafka lists some keys,
  * such as those of older versions and of authorizers, only if they are set. */
 bool config_view_includes_null(const struct config_key *key);
-/* Returns the value that the broker uses for a key that is not set and has no default, such as
- * advertised.listeners, or NULL if there is none. The text is valid as long as the request
+/* Returns the value that the broker computes for a key that has neither a value nor a default, such
+ * as advertised.listeners. Returns NULL if there is none. The text is valid as long as the request
  * exists. */
 const char *config_view_derived_value(struct request *request, const struct config_key *key);
 /* Returns the broker's key that holds the default of a topic's key, or NULL. */
@@ -33,8 +34,8 @@ struct config_view {
     enum config_origin origin;
 };
 
-/* Returns the value of a topic's key, and where it comes from. `effective`: the topic's
- * configuration with all defaults. `own_text`: the text that is set on the topic, or NULL. If the
+/* Returns the value of a topic's key, and the source of that value. `effective` is the topic's
+ * configuration with all defaults. `own_text` is the text that is set on the topic, or NULL. If the
  * request has failed, the returned value is null. */
 struct config_view config_view_of_topic(struct request *request, const struct topic_config_key *key,
     const struct topic_config *effective, const char *own_text);

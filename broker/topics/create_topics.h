@@ -2,8 +2,8 @@
  * create_topics.h - adds new topics to a write batch, for CreateTopics and for the topics that
  * Metadata creates automatically.
  *
- * There are two limits, since each partition takes memory and a directory: the partitions that one
- * request may create, and the partitions of the broker.
+ * Each partition takes memory and a directory. So there is a limit on the partitions that one
+ * request may create, and a limit on the broker's total number of partitions.
  */
 #ifndef BROKER_TOPICS_CREATE_TOPICS_H
 #define BROKER_TOPICS_CREATE_TOPICS_H
@@ -38,9 +38,9 @@ struct create_topics {
     int64_t partitions; /* number of partitions in the topics added so far */
 };
 
-/* Adds one topic to the write batch. Sets `ret_code` to 0, or to a Kafka error code and
- * `ret_message` to the reason. Do not call it twice with the same name. Returns false if the
- * request has failed; then the caller must return immediately. */
+/* Adds one topic to the write batch. Sets `ret_code` to 0 or to a Kafka error code; after an error,
+ * `ret_message` has the reason. Do not add the same name twice. Returns false if the request has
+ * failed; then the caller must return immediately. */
 bool create_topics_add(struct create_topics *creation, struct new_topic *topic, int16_t *ret_code,
     struct bytes *ret_message) MUST_CHECK;
 

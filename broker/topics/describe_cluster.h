@@ -6,8 +6,8 @@
 
 struct request;
 
-/* Return the operations that the client may perform on the cluster; none if it may not describe
- * the cluster. */
+/* Return the operations that the client may perform on the cluster, as bits. Returns 0 if the
+ * client may not describe the cluster. */
 int32_t describe_cluster_operations(const struct request *request);
 
 #endif

@@ -6,11 +6,11 @@
  *                                     │
  *                                     └──▶ the new values take effect immediately
  *
- * An edit sets or deletes a value, or adds items to a list or removes them. AlterConfigs replaces
- * the whole configuration of a resource: values that the request does not name return to their
- * defaults. An error in one resource does not stop the changes to the others. If the write-ahead
- * log is full, the request waits for space and then starts again with the checks, since topics may
- * have been created or deleted meanwhile.
+ * An edit has one of four operations: set a value, delete a value, add items to a list, or remove
+ * items from a list. AlterConfigs replaces the whole configuration of a resource: values that the
+ * request does not name return to their defaults. An error in one resource does not stop the
+ * changes to other resources. If the write-ahead log is full, the request waits for space and then
+ * starts again with the checks, since topics may have been created or deleted meanwhile.
  *
  * The checks look at the whole configuration that the resource would have after the edits. Error
  * codes are those of Kafka 4.3: an unknown key or an invalid value is INVALID_CONFIG for a topic or
@@ -180,8 +180,8 @@ static char *list_edit_items(
 
 /* ---- keys of all types --------------------------------------------------------------------- */
 
-/* Returns whether the key is a list. Sets `ret_text` to the value that the key has if the resource
- * does not set it. */
+/* Returns whether the key's type is a list. Writes the key's default value for this resource to
+ * `ret_text`. */
 static bool alter_list_default(struct request *request, const struct target *target,
     struct bytes name, char *ret_text, size_t size)
 {
@@ -206,8 +206,8 @@ static bool alter_list_default(struct request *request, const struct target *tar
     return key && key->type == CONFIG_LIST;
 }
 
-/* Applies one edit. Returns false if the edit is invalid; then the target has the error. Also
- * returns false if the request has failed; then *ret_alive is false. */
+/* Applies one edit to `list`, and returns true on success. If the edit is invalid, sets the error
+ * in `target` and returns false. If the request has failed, clears *ret_alive and returns false. */
 static bool alter_apply_edit(struct request *request, struct target *target,
     const struct edit *edit, struct config_entries *list, bool *ret_alive)
 {
@@ -320,7 +320,7 @@ static bool alter_topic(struct request *request, struct target *target)
 
 /* ---- brokers ------------------------------------------------------------------------------- */
 
-/* Returns whether the target has the id of this node; if not, sets the error. */
+/* Returns whether the target's name is the id of this node. If not, sets an error in the target. */
 static bool alter_is_this_node(struct request *request, struct target *target)
 {
     int64_t id = -1;
@@ -383,8 +383,9 @@ static void alter_put_values(
         dynamic_config_put(&alter_commit(request)->writes, target->type, target->name, list);
 }
 
-/* If the edits change keys of TLS, checks that the listeners can use the new values. Otherwise the
- * broker would keep its certificates until it stops, and could not start again. */
+/* If the edits change ssl.* keys, checks that the listeners can use the new values. Returns false
+ * if they cannot. With unusable values the broker would keep its old certificates while it runs,
+ * but would then fail to restart. */
 static bool alter_check_tls(
     struct request *request, struct target *target, const struct config_entries *list)
 {

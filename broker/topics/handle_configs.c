@@ -16,9 +16,9 @@
  * Values of sensitive keys and passwords in URLs are never returned.
  *
  * If a request names all topics or groups, the response may have hundreds of megabytes. So each row
- * is encoded immediately. The row of a key that a resource does not set is the same for all such
- * resources: it is encoded once and shared by them. A function that adds to the response returns
- * false if the request has failed, unless its comment says otherwise.
+ * is encoded immediately. All resources that do not set a key have the same row for that key, so
+ * this row is encoded once and shared. A function that adds to the response returns false if the
+ * request has failed, unless its comment says otherwise.
  */
 #include <stdio.h>
 #include <string.h>
@@ -104,8 +104,8 @@ static void row_list_add(struct row_list *list, struct records row)
         list->runs[list->run_count++] = row;
 }
 
-/* Adds the shared row of key `i`, if this row is already encoded and the resource does not set the
- * key (`common`). Returns whether the row was added. */
+/* Adds the shared row of key `i`, if that row is already encoded and `common` is set. `common`
+ * means that the resource does not set the key. Returns whether the row was added. */
 static bool row_list_add_shared(struct row_list *list, size_t i, bool common)
 {
     if (!common || !list->common[i].data)
@@ -156,7 +156,9 @@ static struct bytes describe_text(const char *text)
     return text ? bytes_text(text) : bytes_of(NULL, 0);
 }
 
-/* Copies a text that may change before the response is sent, without the passwords of URLs. */
+/* Returns a copy of `text` in which the passwords of URLs are hidden. The copy is needed because
+ * the text may change before the response is sent. It is skipped if the row is encoded at once and
+ * the text has no URL. */
 static struct bytes described_copy_text(struct described *described, const char *text)
 {
     if (!text || (described->encodes && !strstr(text, "://")))
@@ -311,7 +313,8 @@ static bool describe_listener_values(
     return true;
 }
 
-/* Returns whether the resource has the id of this node; if not, sets the error. */
+/* Returns whether the resource's name is the id of this node. If not, sets an error in the
+ * result. */
 static bool describe_is_this_node(struct described *described)
 {
     char id[16];
@@ -507,8 +510,8 @@ static const int8_t listed_types[LISTED_TYPES] = { RESOURCE_GROUP, RESOURCE_CLIE
 struct listing {
     struct request *request;
     int8_t type;
-    /* Number of elements in response->config_resources, and room in this array. Capacity 0: only
-     * count the resources. */
+    /* `count` is the number of elements in response->config_resources, and `capacity` is the size
+     * of that array. While `capacity` is 0, the resources are only counted. */
     size_t count, capacity;
     bool failed;
 };

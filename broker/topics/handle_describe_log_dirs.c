@@ -18,8 +18,8 @@
 
 enum { FIRST_VERSION_OF_SPACE = 4 };
 
-/* A job on the thread pool that gets the size of the file system. It is freed when it is done,
- * which may be later than the end of the request. */
+/* A job on the thread pool that gets the size of the file system. The struct is freed when the job
+ * is done, which may be after the request was cancelled. */
 struct measure {
     struct work_job job;
     struct request *request; /* NULL: the request was cancelled */
@@ -114,8 +114,8 @@ static bool log_dirs_fill_all(struct request *request)
     return true;
 }
 
-/* Adds the partitions of a requested topic that exist, each once. Returns false if the request has
- * failed. */
+/* Adds the requested partitions of one topic to the response. Skips duplicates and partitions that
+ * do not exist. Returns false if the request has failed. */
 static bool log_dirs_fill_topic(struct request *request,
     const struct describe_log_dirs_request_describable_log_dir_topic *asked)
 {

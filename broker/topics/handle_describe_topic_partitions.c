@@ -3,8 +3,9 @@
  * same topics and partitions as Metadata, but sorted by name and in pages.
  *
  * Without topics in the request all topics are described. A requested topic that does not exist
- * gets an error. Topics that the client may not describe take no room on the page: those that the
- * request names have TOPIC_AUTHORIZATION_FAILED on each page that does not begin after them.
+ * gets an error. Topics that the client may not describe do not count towards the page size. If the
+ * request names such a topic, each page reports TOPIC_AUTHORIZATION_FAILED for it until the cursor
+ * has passed its name.
  *
  * A page has at least one partition. ResponsePartitionLimit in the request and
  * max.request.partition.size.limit of the broker both limit the number of its partitions.
@@ -150,8 +151,9 @@ static struct bytes *page_requested_names(struct request *request, int32_t *ret_
     return names;
 }
 
-/* Returns the names of existing topics from the cursor on that the client may describe: as many as
- * fit on the page, and one more for the next cursor. Returns NULL if the request has failed. */
+/* Returns the names of the topics that the client may describe, starting at the cursor. Lists as
+ * many as can fit on the page, plus one for the next cursor. Returns NULL if the request has
+ * failed. */
 static struct bytes *page_all_names(const struct page *page, int32_t *ret_count)
 {
     struct request *request = page->request;

@@ -21,7 +21,8 @@
 
 enum { UPGRADE = 1, UNSAFE_DOWNGRADE = 3 }; /* values of FeatureUpdate.UpgradeType (KIP-778) */
 
-/* Returns why the feature can't get the requested level, or null if this is its current level. */
+/* Returns null if the request asks for the feature's current level. Otherwise returns an error
+ * message that says why the level cannot be set. */
 static struct bytes update_features_error(
     struct request *request, const struct update_features_request_feature_update_key *asked)
 {

@@ -9,9 +9,9 @@
  * could ask for a huge response.
  *
  * Automatic creation: if both the request and auto.create.topics.enable allow it, unknown topics
- * are created with one write batch. As in Kafka, this response still reports them as unknown, and
- * the next one has them. If the write-ahead log is full, the request waits for space and then
- * starts again.
+ * are created with one write batch. As in Kafka, the response still reports these topics as
+ * unknown; the client sees them in its next Metadata response. If the write-ahead log is full, the
+ * request waits for space and then starts again.
  *
  * A topic that the client may not describe gets TOPIC_AUTHORIZATION_FAILED, whether it exists or
  * not, and is not in the list of all topics. With automatic creation, an unknown topic that the
@@ -143,8 +143,8 @@ static bool metadata_add_requested(struct request *request, bool by_id)
     return true;
 }
 
-/* Returns the error code of a topic that the client may describe, and that neither exists nor is
- * created. */
+/* Returns the error code for a topic that does not exist. The caller has already checked that the
+ * client may describe the topic. */
 static int16_t metadata_unknown_code(struct bytes name)
 {
     return topic_name_fault(name) ? KAFKA_ERROR_INVALID_TOPIC_EXCEPTION
@@ -194,7 +194,8 @@ static bool metadata_may_create(struct request *request, struct metadata_respons
     return false;
 }
 
-/* Log the topics that were created. Their rows still have the error that they are unknown. */
+/* Logs the topics that were created automatically. They are the existing topics whose rows still
+ * have an "unknown topic" error. */
 static void metadata_log_created(struct request *request)
 {
     const struct metadata *metadata = request->state;
@@ -213,7 +214,7 @@ static void metadata_log_created(struct request *request)
     }
 }
 
-/* Creates the topics whose rows still have an error, because they are unknown. Then finishes the
+/* Creates the requested topics that do not exist; their rows still have an error. Then finishes the
  * request. */
 static void metadata_create_missing(struct request *request)
 {

@@ -48,8 +48,8 @@ static bool elect_leaders_topic(struct request *request, int32_t t)
     return rows->partition_result;
 }
 
-/* Responds to a request without a list of topics, which means all topics. The response has a row
- * for each topic, but lists only partitions that had an election, and there are none. */
+/* Fills the response to a request without a list of topics, which means all topics. Each topic gets
+ * a row without partitions, because a row lists only partitions that had an election. */
 static bool elect_leaders_all(struct request *request)
 {
     struct elect_leaders_response *response = request->response;

@@ -4,12 +4,13 @@
  *
  *   request ──▶ check each topic ──▶ commit one write batch ──▶ response when it is durable
  *
- * An error in one topic does not stop the changes to the others. If the write-ahead log is full,
+ * An error in one topic does not stop the changes to other topics. If the write-ahead log is full,
  * the request waits for space and then starts again with the checks, since topics may have been
  * created or deleted meanwhile.
  *
- * This node is the only possible replica. A replication factor above 1 is an error, or counts as 1
- * with replication.factor.clamp; -1 means 1. Manual assignments may only name this node.
+ * This node is the only possible replica. A replication factor of -1 means 1. A factor above 1 is
+ * an error, unless replication.factor.clamp is set; then it counts as 1. Manual assignments may
+ * only name this node.
  *
  * A topic that a request names more than once has one row in the response, with INVALID_REQUEST.
  *
@@ -79,10 +80,10 @@ static struct topic_rows *topics_create_rows(struct request *request, int32_t co
     return rows;
 }
 
-/* Commits the write batch, and finishes the request when it is durable. If `commit` is NULL,
- * finishes the request immediately. Returns 0, or -EAGAIN if the request is parked and `attempt`
- * will run again. After any other error the caller must set the error in the rows and finish the
- * request. */
+/* Commits the write batch; the request is finished when the write batch is durable. If `commit` is
+ * NULL, finishes the request immediately. Returns 0 on success. Returns -EAGAIN after parking the
+ * request; `attempt` will run again. After any other error the caller must set the error in the
+ * rows and finish the request. */
 static int topics_commit(
     struct request *request, struct commit *commit, void (*attempt)(struct request *request))
 {
@@ -263,8 +264,9 @@ static struct fault create_topics_collect_values(struct request *request, struct
     return no_fault;
 }
 
-/* Fills the row of a new topic: partitions, replication factor and, since version 5 of the request,
- * the configuration, if the client may describe it. Returns false if the request has failed. */
+/* Fills the row of a new topic, if the client may describe the topic's configuration. The row gets
+ * the number of partitions, the replication factor and, since version 5, the configuration. Returns
+ * false if the request has failed. */
 static bool create_topics_describe(struct request *request, const struct values *values,
     int32_t partitions, struct create_topics_response_creatable_topic_result *row)
 {
@@ -422,7 +424,8 @@ static struct fault delete_topics_target_fault(const struct target *target)
     return no_fault;
 }
 
-/* Returns no_fault if the client may delete the topic, or may know that there is none. */
+/* Checks the client's right to delete the topic. If a topic that is named by name does not exist,
+ * checks the right to describe it instead, because the error would reveal that it is missing. */
 static struct fault delete_topics_access_fault(
     const struct request *request, const struct target *target, const struct topic *topic)
 {
@@ -511,9 +514,9 @@ static bool delete_topics_copy_names(struct request *request)
     return true;
 }
 
-/* Marks the topics that the request names more than once, by name, by id or by both. They are not
- * deleted, and only the first entry has a row. If the client may not delete a topic, its name and
- * its id count as different topics, so that the response does not reveal that they belong
+/* Marks the topics that the request names more than once, by name, by id or by both. Such a topic
+ * is not deleted, and only its first entry gets a row. If the client may not delete a topic, its
+ * name and its id count as different topics, so that the response does not reveal that they belong
  * together. */
 static void delete_topics_mark_duplicates(struct request *request)
 {

@@ -49,7 +49,8 @@ static struct change_writes *begin(const struct topic_change *change)
     return writes;
 }
 
-/* Commit the change. `status` is the result of adding it to the write batch. */
+/* Commit the write batch, unless `status`, the result of filling it, is an error. After any error,
+ * frees `writes` and sets change->text. */
 static int commit(struct topic_change *change, struct change_writes *writes, int status)
 {
     if (!status)

@@ -23,8 +23,8 @@ struct topic_change {
     char text[TOPIC_CHANGE_TEXT_SIZE];
 };
 
-/* Create or delete a topic. Returns 0, or -errno with code and text. -EAGAIN: the write-ahead log
- * is full. The change is visible at once. */
+/* Create or delete a topic. The change is visible at once. Returns 0, or -errno after setting
+ * change->code and change->text. -EAGAIN means that the write-ahead log is full. */
 int topic_change_create(struct topic_change *change) MUST_CHECK;
 int topic_change_delete(struct topic_change *change) MUST_CHECK;
 
