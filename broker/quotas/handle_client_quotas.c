@@ -1,6 +1,6 @@
 /*
  * handle_client_quotas.c - DescribeClientQuotas and AlterClientQuotas (versions 0 and 1), with the
- * rules of Apache Kafka: an error in one entity does not stop the changes of the others, and a
+ * rules of Apache Kafka: an error in one entity does not stop the changes to other entities, and a
  * limit that does not exist can be removed.
  *
  * Differences: a name has at most QUOTA_NAME_MAX bytes, and an address must be numeric, because the
@@ -175,8 +175,8 @@ struct quota_change {
     struct quota_limits before, after;
 };
 
-/* Compute the new limits of an entity. Returns NULL, or why the request is invalid; then the limits
- * stay. */
+/* Compute the new limits of an entity in change->after. Returns NULL on success. If the request is
+ * invalid, returns the reason and leaves the limits unchanged. */
 static const char *alter_apply(struct quota_change *change)
 {
     struct quota_limits limits = change->before;
@@ -217,7 +217,8 @@ static void alter_compute(const struct request *request)
         (void)quota_value_decode(value, &change->before);
         change->after = change->before;
         const char *why = alter_apply(change);
-        /* As in Kafka, the first change is made, although the response reports an error. */
+        /* As in Kafka, the first entry for a repeated entity is applied, although the response
+         * reports an error. */
         if (change->repeated)
             why = "The request names the entity more than once";
         row->error_code = why ? KAFKA_ERROR_INVALID_REQUEST : 0;
@@ -268,7 +269,8 @@ static void alter_attempt(struct request *request)
     request_finish(request);
 }
 
-/* Find the entity that an entry of the request names. Returns why it is invalid, or NULL. */
+/* Parse the entity of a request entry into `change`. Returns NULL if the entity is valid, or else
+ * the reason why it is not. */
 static const char *alter_parse(struct request *request,
     const struct alter_client_quotas_request_entry_data *entry, struct quota_change *change)
 {

@@ -215,7 +215,8 @@ struct quota_match quota_find(struct bytes user, struct bytes client_id,
     };
     for (size_t i = 0; i < ARRAY_COUNT(levels); i++) {
         const struct quota_name *names = levels[i].names;
-        /* A client without an id has no limits of client ids, not even the default. */
+        /* Quotas of client ids, including the default, do not apply to a client without a client
+         * id. */
         if (names[QUOTA_CLIENT_ID].present && client_id.len == 0)
             continue;
         double limit = lookup(context, &levels[i]);

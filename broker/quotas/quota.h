@@ -2,9 +2,9 @@
  * quota.h - the quotas of clients as they are configured: entities, their limits, and the order of
  * precedence.
  *
- * An entity is a user, a client id, both, or an IP address. A name may be the default, which stands
- * for all names without an entity of their own. The store keeps the limits of an entity in an entry
- * of STORE_QUOTA:
+ * An entity is a user, a client id, both, or an IP address. Instead of a name, an entity may have
+ * "the default", which matches every name that has no more specific entity. The store keeps the
+ * limits of an entity in an entry of STORE_QUOTA:
  *
  *   key    for user, client id and address: 0 if the entity has no such name, 1 for the default, or
  *          2 | length u16 | name
@@ -62,9 +62,9 @@ const char *quota_type_name(enum quota_type type);
 bool quota_kind_find(struct bytes name, enum quota_kind *ret);
 bool quota_type_find(struct bytes name, enum quota_type *ret);
 
-/* Return why the entity is invalid, or NULL. */
+/* Return NULL if the entity is valid, or else the reason why it is not. */
 const char *quota_entity_fault(const struct quota_entity *entity);
-/* Return why the entity can't have this limit, as a static text, or NULL. */
+/* Return NULL if the entity may have this limit, or else a static text with the reason. */
 const char *quota_limit_fault(
     const struct quota_entity *entity, enum quota_kind kind, double value);
 /* Write an address in the canonical form that the store uses (an IPv6 address has several
@@ -81,12 +81,12 @@ bool quota_value_decode(struct bytes value, struct quota_limits *ret);
 /* A limit that applies to a client. */
 struct quota_match {
     double limit; /* 0: the client has no limit */
-    /* Whether usage is measured per user and per client id. Clients share one rate if they agree in
-     * these names. */
+    /* Whether usage is measured separately for each user and for each client id. Clients share one
+     * rate if they have the same values for the names that are selected here. */
     bool by_user, by_client_id;
 };
-/* Find the limit of a client, in Kafka's order: the most specific entity with a limit of this kind
- * counts. `lookup` returns the limit of an entity, or 0. */
+/* Find the limit that applies to a client. As in Kafka, the most specific entity that has a limit
+ * wins. `lookup` returns the limit of an entity, or 0 if it has none. */
 struct quota_match quota_find(struct bytes user, struct bytes client_id,
     double (*lookup)(void *context, const struct quota_entity *entity), void *context);
 

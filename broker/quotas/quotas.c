@@ -11,7 +11,8 @@
 
 /* ---- the quotas in the store ---- */
 
-/* Return the bit in quotas->forms that says which names are absent, default or given. */
+/* Return the entity's bit in quotas->forms. The form of an entity says for each of its three names
+ * whether the name is absent, the default, or a specific name. */
 static uint32_t form_of(const struct quota_entity *entity)
 {
     unsigned form = 0;
@@ -84,7 +85,8 @@ static struct usage *find_usage(const struct request *request, struct usage_tabl
         match->by_client_id ? request->client_id : bytes_of(NULL, 0), now);
 }
 
-/* Count a value. Returns for how many milliseconds the client is over its quota. */
+/* Charge `value` to the client's quota of this kind. Returns the throttle time in milliseconds, or
+ * 0 if the client is within the quota. */
 static int64_t use(const struct request *request, enum quota_kind kind, double value)
 {
     struct usage_table *table = &request->broker->quotas->clients;
@@ -102,7 +104,8 @@ static int64_t use(const struct request *request, enum quota_kind kind, double v
     return excess;
 }
 
-/* Count the time of the event loop that the request has taken. */
+/* Charge the time that the request took on the event loop. Returns the throttle time in
+ * milliseconds. */
 static int64_t use_time(struct request *request)
 {
     static const double percent_per_ns = 100 / 1e9;
@@ -131,7 +134,8 @@ static void set_throttle_time(struct request *request)
     }
 }
 
-/* Count a request that ends, and throttle its connection if the client is over a quota. */
+/* Charge a finished request to the client's quotas, and throttle the connection if the client is
+ * over a quota. */
 static void charge(struct request *request)
 {
     const struct produce_request *produce = request->api->key == API_PRODUCE ? request->body : NULL;
@@ -158,9 +162,9 @@ int64_t quotas_fetch_max(const struct request *request)
     return limit == 0 || max >= (double)INT32_MAX ? INT32_MAX : (int64_t)max;
 }
 
-/* Count the records of a Fetch. Returns for how many milliseconds the client is over its quota;
- * then the records are not counted. If a single batch is larger than the quota of a whole window,
- * it passes when the window is empty, since the client could not continue otherwise. */
+/* Charge the record bytes of a Fetch. If they exceed the quota, takes the charge back and returns
+ * the throttle time in milliseconds. A client with no usage in the window is never refused.
+ * Otherwise a batch larger than the quota of a whole window could never be fetched. */
 static int64_t use_fetch(const struct request *request, size_t bytes)
 {
     struct usage_table *table = &request->broker->quotas->clients;
@@ -205,7 +209,8 @@ static bool has_throttling_error(const struct request *request)
     }
 }
 
-/* Return the row of the client, with its bucket filled up to now; NULL: the client has no quota. */
+/* Return the client's usage row, after refilling its token bucket. Returns NULL if the client has
+ * no mutation quota. */
 static struct usage *find_bucket(const struct request *request, double *ret_limit)
 {
     struct usage_table *table = &request->broker->quotas->mutations;

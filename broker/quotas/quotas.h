@@ -3,10 +3,11 @@
  *
  * A client over a quota gets its response at once, with a throttle time, and then its connection is
  * not read for that time (connection_throttle). request_finish and request_drop call
- * `broker->charge`, which counts every request; it is NULL while no client has a quota. Handlers
- * call the functions below where a quota changes what they do.
+ * `broker->charge`, which counts every request. That pointer is NULL while no client has a quota.
+ * Handlers call the functions below where a quota changes what they do.
  *
- * The time of requests is the time for which the event loop runs their handlers.
+ * For the quota request_percentage, the time of a request is the time that its handler runs on the
+ * event loop.
  */
 #ifndef BROKER_QUOTAS_QUOTAS_H
 #define BROKER_QUOTAS_QUOTAS_H
@@ -21,8 +22,8 @@ struct broker;
 struct request;
 
 struct quotas {
-    /* For each kind, a bit mask of the entity forms (see form_of) that have a limit; 0: none. It
-     * saves most lookups in the store. */
+    /* For each kind of quota, a bit mask of the entity forms (see form_of) that have such a limit.
+     * Checking the mask avoids most lookups in the store. */
     uint32_t forms[QUOTA_KINDS];
     struct usage_table clients;
     struct usage_table mutations; /* measured over controller.quota.window.* */
@@ -36,23 +37,25 @@ void quotas_changed(struct broker *broker);
 /* Return how many bytes of records a Fetch may return, so that the client is not over its quota for
  * longer than a window. */
 int64_t quotas_fetch_max(const struct request *request);
-/* Count the records of a Fetch. Returns false if the response must have none, because the client is
- * over a quota. Then the records are not counted. */
+/* Charge the record bytes of a Fetch to the client's quota. If the client is over a quota, returns
+ * false and does not charge the bytes. The response must then have no records. */
 bool quotas_allow_fetch(struct request *request, size_t bytes);
 
-/* Count records that a ShareFetch returns. The client has acquired them, so it gets them, and is
- * throttled afterwards. */
+/* Charge the record bytes of a ShareFetch to the client's quota. The client has already acquired
+ * the records, so they are always sent, and throttling happens afterwards. */
 void quotas_count_fetch(struct request *request, size_t bytes);
 
-/* Count partitions that the request creates or deletes. Returns false if the client is over its
- * quota and the version of the request has the error THROTTLING_QUOTA_EXCEEDED: then refuse the
- * change. Clients of older versions are only throttled. */
+/* Charge partitions that the request creates or deletes to the client's quota. Returns false if the
+ * caller must refuse the change with THROTTLING_QUOTA_EXCEEDED. Older request versions do not have
+ * this error, so their clients are only throttled. */
 bool quotas_allow_mutation(struct request *request, int32_t partitions);
-/* Refund the mutations that the request has counted, because it starts again. */
+/* Refund the partitions that were charged for this request. Call this function before the request
+ * is handled again from the start. */
 void quotas_restart_mutations(struct request *request);
 
-/* Count a new connection. Returns 0, or for how many milliseconds the connection must be held
- * before it is closed. `address` is numeric. */
+/* Charge a new connection to the quota of its IP address, which must be numeric. Returns 0 if the
+ * connection is allowed. Otherwise returns how many milliseconds the caller must wait before it
+ * closes the connection. */
 int64_t quotas_refuse_connection(struct broker *broker, const char *address);
 
 #endif

@@ -44,7 +44,8 @@ void rate_add(struct rate *rate, const struct rate_window *window, double value,
     sample->last_ms = now_ms;
 }
 
-/* Clear the samples that have left the window. Returns the length of the window in milliseconds. */
+/* Clear the samples that have left the window, and set *ret_sum to the sum of the remaining ones.
+ * Returns the length of the window in milliseconds. */
 static int64_t rate_measure(
     struct rate *rate, const struct rate_window *window, int64_t now_ms, double *ret_sum)
 {

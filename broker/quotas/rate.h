@@ -2,10 +2,11 @@
  * rate.h - measures rates over a window of time, as Apache Kafka does, so that clients are
  * throttled for the same times.
  *
- * The window has `samples` samples. A sample begins with the first value after the end of the one
- * before, and collects values for sample_ms. The rate is the sum of all samples divided by the time
- * since the oldest one began; a window that has just begun counts as complete except for its newest
- * sample. So rates cover (samples - 1) to `samples` times sample_ms.
+ * The window has `samples` samples. Each sample collects values for sample_ms. The first value
+ * after that time starts the next sample. The rate is the sum of all samples divided by the time
+ * since the oldest sample began. If that time is shorter than (samples - 1) sample periods, whole
+ * periods are added to it. So a rate is averaged over (samples - 1) to `samples` periods of
+ * sample_ms.
  *
  * Nothing here reads a clock or allocates memory.
  */
@@ -16,7 +17,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Above this number of samples, the window gets fewer and longer ones. */
+/* A window that is configured with more samples gets this many, and each sample is longer. */
 enum { RATE_SAMPLES_MAX = 100 };
 
 struct rate_window {
@@ -36,17 +37,17 @@ struct rate {
 };
 /* Return the size of a rate in bytes. A zeroed rate has no values. */
 size_t rate_size(const struct rate_window *window);
-/* Count a value. A negative one takes back what was counted before. */
+/* Add a value to the rate. A negative value undoes an earlier addition. */
 void rate_add(struct rate *rate, const struct rate_window *window, double value, int64_t now_ms);
 /* Return the rate per second. */
 double rate_per_second(struct rate *rate, const struct rate_window *window, int64_t now_ms);
-/* Return how many milliseconds without further values it takes until the rate falls to the limit;
- * 0: the rate is within the limit. */
+/* Return how many milliseconds it takes until the rate falls to the limit if no more values are
+ * added. Returns 0 if the rate is within the limit. */
 int64_t rate_excess_ms(
     struct rate *rate, const struct rate_window *window, double limit, int64_t now_ms);
 
-/* A token bucket, for controller_mutation_rate. It gets `limit` tokens per second, and holds at
- * most those of a whole window. */
+/* A token bucket, for controller_mutation_rate. It gains `limit` tokens per second. Its capacity is
+ * the number of tokens that it gains in a whole window. */
 struct bucket {
     double tokens;
     int64_t filled_ms;
@@ -55,7 +56,7 @@ struct bucket {
 /* Add the tokens for the elapsed time. */
 void bucket_fill(
     struct bucket *bucket, const struct rate_window *window, double limit, int64_t now_ms);
-/* Return the milliseconds until the bucket has no debt. */
+/* Return the milliseconds until the number of tokens is no longer negative. */
 int64_t bucket_debt_ms(const struct bucket *bucket, double limit);
 
 #endif

@@ -43,7 +43,8 @@ void usage_table_done(struct usage_table *table)
         usage_remove(table, list_entry(node, struct usage, link));
 }
 
-/* Remove rows that were not used for a long time, and others until `size` bytes are free. */
+/* Remove the rows that have been idle for USAGE_IDLE_MS. Then remove the least recently used rows
+ * until `size` bytes are free. */
 static void usage_make_room(struct usage_table *table, size_t size, int64_t now_ms)
 {
     struct list *node;

@@ -40,7 +40,8 @@ struct usage_table {
 
 void usage_table_init(struct usage_table *table, const struct rate_window *window);
 void usage_table_done(struct usage_table *table);
-/* Return the row of a client. Creates it if needed. It is valid until the next call. */
+/* Return the row of a client, and create the row if needed. The pointer is valid until the next
+ * call. */
 struct usage *usage_get(struct usage_table *table, enum quota_kind kind, struct bytes first,
     struct bytes second, int64_t now_ms);
 
