@@ -10,11 +10,12 @@
 #include "processors/sql/catalog/catalog.h"
 #include "storage/storage.h"
 
-/* Return the catalog for the executor of statements. Only the loop's thread may use it. */
+/* Return the catalog interface that statements are executed with. Use it only on the loop's
+ * thread. */
 struct sql_catalog catalog_of(struct storage *storage);
-/* Return whether there is an entry, and read it. Free it with sql_entry_done. */
+/* Read the entry `name` into `ret`, or return false if there is none. Free with sql_entry_done. */
 bool catalog_find(const struct storage *storage, struct bytes name, struct sql_entry *ret);
-/* Call `each` for all entries, in the order of their names, until it returns false. */
+/* Call `each` for the entries in the order of their names. Stop when `each` returns false. */
 void catalog_each(const struct storage *storage,
     bool (*each)(void *context, const struct sql_entry *entry), void *context);
 /* Add the entry to a write batch. It replaces one with the same name. */

@@ -13,8 +13,9 @@
 /* ---- steps ----------------------------------------------------------------------------------- */
 
 /*
- * The catalog gets the query before it runs, so that a broker that crashes in between starts it
- * later. If the query can't run, the catalog gets back what it had.
+ * Report why the query could not start, after the old catalog entry has been restored. The new
+ * entry is stored before the query starts, so that after a crash in between the broker still starts
+ * the query.
  */
 static void entry_restored(struct operation *operation)
 {
@@ -68,7 +69,7 @@ static char *processor_name(
         (unsigned long long)XXH3_64bits(operation->entry.name, strlen(operation->entry.name)));
 }
 
-/* Return the topic of a stream or table; the name itself if it has no declaration. */
+/* Return the topic of a stream or table. If `name` is not in the catalog, return a copy of it. */
 static char *topic_of(const struct sql_service *service, struct bytes name)
 {
     struct sql_entry entry;
@@ -86,15 +87,15 @@ static void start(struct operation *operation, const struct sql_statement *state
     bool reads = from && from->kind == FROM_NAME && !from->schema.len;
     char *like = reads ? topic_of(operation->service, from->name) : NULL;
     if (statement->kind == STATEMENT_INSERT && is_declared(operation->service, statement->name))
-        topic_ready(operation); /* its topic exists */
+        topic_ready(operation); /* the target topic already exists */
     else
         operation_create_topic(
             operation, statement, like ? bytes_text(like) : bytes_of(NULL, 0), topic_ready);
     mem_free(like);
 }
 
-/* Check that the query can replace the one that runs under its name, if there is one. Responds and
- * returns false if it can't. */
+/* Check that the new query can replace the running query of the same name, if there is one. If not,
+ * respond with an error and return false. */
 static bool check_replace(struct sql_service *service, struct sql_call *call, const char *text)
 {
     struct out refusal = { 0 };
@@ -108,8 +109,8 @@ static bool check_replace(struct sql_service *service, struct sql_call *call, co
     return r == 0 || r == -ENOENT;
 }
 
-/* Check the query, and append the declaration of what it writes. Returns false if it can't start
- * now: then the call has its response, or waits for a schema registry. */
+/* Check the query, and append the declaration of its output. Returns false if the query can't start
+ * now. In that case an error response has been sent, or the call waits for a schema registry. */
 static bool check_query(
     struct sql_service *service, struct sql_call *call, const char *text, struct out *declaration)
 {
@@ -131,7 +132,7 @@ static bool check_query(
         inserts ? bytes_text(target.declaration) : bytes_of(declaration->data, declaration->len));
     if (inserts)
         sql_entry_done(&target);
-    if (!ready) /* this leads to sql_create_query again when the registry has answered */
+    if (!ready) /* sql_create_query is called again when the registry has answered */
         sql_call_continue(service, call);
     return ready;
 }
@@ -157,7 +158,7 @@ static void begin(struct sql_service *service, struct sql_call *call,
     operation->entry.query = mem_strdup(text);
     operation->entry.processor = processor_name(operation, statement);
     operation->entry.declaration = mem_strndup((const char *)declaration.data, declaration.len);
-    if (statement->kind == STATEMENT_INSERT) { /* the query has an entry of its own */
+    if (statement->kind == STATEMENT_INSERT) { /* an INSERT query gets its own catalog entry */
         mem_free(operation->entry.name);
         operation->entry.name = mem_strdup(operation->entry.processor);
     }

@@ -87,7 +87,7 @@ static void respond(struct sql_cursor *cursor)
         free_cursor(cursor);
 }
 
-/* Respond with no rows, or with the error of the query that should write them. */
+/* Respond with an empty page. If the temporary query has failed, respond with its error. */
 static void respond_without_rows(struct sql_cursor *cursor)
 {
     const char *error = sql_follow_error(cursor->service, cursor->follow);
@@ -98,7 +98,7 @@ static void respond_without_rows(struct sql_cursor *cursor)
     respond(cursor);
 }
 
-/* Wait for new rows: sql_cursors_turn continues. */
+/* Wait for new rows. sql_cursors_turn resumes the cursor when they arrive. */
 static void wait_for_rows(struct sql_cursor *cursor)
 {
     if (cursor->service->manual)
@@ -150,7 +150,8 @@ static void take_call(struct sql_cursor *cursor, struct sql_call *call)
         wait_for_rows(cursor);
 }
 
-/* Handle the timeout of a running page, of the wait for new rows, or of the lease. */
+/* Handle the cursor's timer. Cancel a page that is being computed, or send an empty page to a call
+ * that waits for rows. Otherwise the lease has expired, so free the cursor. */
 static void time_over(struct timer *timer)
 {
     struct sql_cursor *cursor = container_of(timer, struct sql_cursor, timer);
@@ -176,7 +177,7 @@ void sql_cursors_turn(struct sql_service *service)
 
 /* ---- open and close -------------------------------------------------------------------------- */
 
-/* Return a cursor with a thread; or NULL after responding with an error. */
+/* Create a cursor and its thread. On failure, respond with an error and return NULL. */
 static struct sql_cursor *create_cursor(struct sql_service *service, struct sql_call *call)
 {
     struct work *worker = NULL;

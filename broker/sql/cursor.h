@@ -18,15 +18,15 @@ struct sql_cursor {
     bool closed, timed_out;
     struct work *worker;
     struct work_job job;
-    struct sql_call *call; /* waits for a page; or NULL */
+    struct sql_call *call; /* the request that waits for a page, or NULL */
     struct timer timer;    /* ends the page, the wait for rows, or the lease */
-    int64_t left_ms;       /* time that the query still has */
+    int64_t left_ms;       /* time left until the query times out */
     int64_t started_ns;
     struct follow *follow; /* of SELECT ... EMIT CHANGES; or NULL */
 
     /* ---- only the thread may use these while `running` ---- */
-    struct sql_execution *execution; /* with `follow`: of the last page, or NULL */
-    struct sql_source source;        /* that of the service, and the client's files */
+    struct sql_execution *execution; /* with `follow`: the last page's SELECT, or NULL */
+    struct sql_source source;        /* the service's source, plus the client's files */
     char *files;                     /* see sql_call.files */
     struct sql_run run;
     size_t rows_max;

@@ -38,9 +38,9 @@ void cursor_compute_page(struct work_job *job)
     cursor->status = next_rows(cursor);
     if (!follow)
         return;
-    sql_run_done(&cursor->run); /* each page of a continuous query has a SELECT of its own */
+    sql_run_done(&cursor->run); /* a continuous query runs a new SELECT for each page */
     cursor->run.query = NULL;
-    if (cursor->status == 0) /* also after records without a row */
+    if (cursor->status == 0) /* advance even if the records gave no row */
         follow->position = follow->page_end;
     if (cursor->status >= 0)
         cursor->status = !follow->limited || follow->left > 0;

@@ -1,4 +1,4 @@
-/* fetch.c - waits for records or a schema registry on a thread of its own. See service.h. */
+/* fetch.c - fetches records or a schema for a statement, on a separate thread. See service.h. */
 #include "broker/sql/service.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"

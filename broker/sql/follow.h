@@ -15,9 +15,9 @@ struct follow {
     char name[40];    /* of the query, its processor and its topic */
     int64_t position; /* offset of the next row */
     int64_t page_end; /* the current page ends before this offset */
-    bool limited;     /* the query has LIMIT, and `left` is the number of further rows */
+    bool limited;     /* the query has LIMIT; `left` counts the rows still to return */
     uint64_t left;
-    struct sql_script script; /* declares what the query writes */
+    struct sql_script script; /* the declaration of the query's output */
 };
 
 /* Start the query of a SELECT, and open a cursor for it. */
@@ -33,7 +33,7 @@ void sql_follow_row(
     struct follow *follow, const struct sql_value *values, bool as_text, struct out *out);
 /* Return the error of the query, or NULL while it runs. Valid until the next turn of the loop. */
 const char *sql_follow_error(const struct sql_service *service, const struct follow *follow);
-/* Delete the query and its topic. */
+/* Delete the temporary query and its topic. */
 void sql_follow_close(struct sql_service *service, struct follow *follow);
 void sql_follow_free(struct follow *follow);
 /* Delete the temporary queries and topics that a crash has left. */

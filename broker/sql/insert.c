@@ -13,7 +13,7 @@
 struct inserting {
     struct sql_service *service;
     struct sql_call *call;
-    const struct topic *topic; /* not valid once the commit has begun: it may be deleted */
+    const struct topic *topic; /* invalid once the commit has begun: the topic may be deleted */
     int32_t partition_count;
     struct batch_builder *builders; /* one for each partition */
     struct out *batches;            /* for each partition, its finished batches */
@@ -125,7 +125,7 @@ static void insert_rows(struct sql_service *service, struct sql_call *call,
         sql_insert_values(script, statement, inserting->now_ms, add_record, inserting, &error);
     int r = valid ? commit(inserting) : 0;
     if (valid && r == 0)
-        return; /* `committed` responds */
+        return; /* the callback `committed` sends the response */
     if (!valid)
         sql_call_refuse(call, 400, &error);
     else if (r == -EMSGSIZE)
@@ -155,7 +155,7 @@ void sql_insert_statement(struct sql_service *service, struct sql_call *call)
             (const char *)name.data);
     else if (sql_execution_write(execution, bytes_of(text.data, text.len)))
         insert_rows(service, call, execution->statement, &execution->script);
-    else /* this leads here again when the registry has answered */
+    else /* the statement is executed again when the registry has answered */
         sql_call_continue(service, call);
     out_done(&text);
 }

@@ -1,10 +1,10 @@
-/* lists.h - the lists of the broker that queries can read: system.topics and so on. */
+/* lists.h - the system tables that queries can read, such as system.topics. */
 #ifndef BROKER_SQL_LISTS_H
 #define BROKER_SQL_LISTS_H
 
 #include "broker/sql/service.h"
 
-/* Committed offsets that one list reads. The broker handles no other request meanwhile. */
+/* Limit of committed offsets for one list, because reading them blocks all other requests. */
 enum { SQL_OFFSETS_MAX = 1000000 };
 
 /* Append the rows of system.<name>, as lines of JSON. `context` is the struct sql_service. Returns

@@ -99,7 +99,7 @@ static struct row *add_row(struct rows *rows, struct bytes name)
     return row;
 }
 
-/* The offsets of a group come one after the other. */
+/* Add the lag of an offset to its group's row. The offsets of a group arrive consecutively. */
 static void add_lag(void *context, const struct offset *offset)
 {
     struct rows *rows = context;

@@ -13,7 +13,7 @@ struct source_request {
     struct list link;
     struct log_source *source;
     enum source_kind kind;
-    struct bytes topic; /* or the name of a list */
+    struct bytes topic; /* name of the topic or of the system table */
     int32_t partition;
     int64_t offset, end, time_ms;
     /* results */

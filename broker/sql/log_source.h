@@ -23,20 +23,20 @@ struct log_source {
     struct broker *broker;
     void (*wake)(void *context);
     void *context;
-    /* Append the rows of a list of the broker as JSON lines. Called on the loop's thread. */
+    /* Append the rows of a system table as JSON lines. Is called on the loop's thread. */
     int (*list)(void *lists, struct bytes name, struct out *ret);
     void *lists;
     pthread_mutex_t lock;
-    struct list requests; /* struct source_request, protected by `lock`, like the next two */
+    struct list requests; /* struct source_request; `lock` protects this and the next two fields */
     struct list released; /* struct released: buffers that the loop's thread must free */
     bool ended;
-    struct list reading; /* struct source_request: the disk is reading; for the loop's thread */
+    struct list reading; /* struct source_request that wait for the disk; loop's thread only */
 };
 
 void log_source_init(struct log_source *source, struct broker *broker);
-/* Handle the new requests, in each turn of the loop. */
+/* Handle the new requests. Call this in each turn of the event loop. */
 void log_source_turn(struct log_source *source);
-/* Refuse all pending and later requests, on the loop's thread. */
+/* Refuse all pending and later requests. Call this on the loop's thread. */
 void log_source_end(struct log_source *source);
 /* Wake all waiting threads, without using the storage. */
 void log_source_abandon(struct log_source *source);

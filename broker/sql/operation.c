@@ -34,7 +34,7 @@ void operation_free(struct operation *operation)
     mem_free(operation);
 }
 
-/* Log what the statement has changed, unless it has ended before its first step. */
+/* Write the statement's change to the audit log. Skip this if no step has begun. */
 static void log_change(const struct operation *operation)
 {
     struct broker *broker = operation->service->broker;
@@ -128,7 +128,7 @@ static void topic_changed(void *context)
     operation->next(operation);
 }
 
-/* Find a setting of the topic that overrides the broker's default. */
+/* Return the topic's override of a setting, or NULL if the broker's default applies. */
 static const char *own_setting(const struct topic *topic, const char *name)
 {
     for (size_t i = 0; topic && i < topic->entry_count; i++) {
@@ -155,7 +155,7 @@ static int64_t retention_of(const struct sql_statement *statement)
     return sql_interval_text(sql_property(statement, "retention"), &ms) ? ms : -1;
 }
 
-/* Add to the response where the topic, which exists already, differs from the statement. */
+/* Add a note to the response if the existing topic has other settings than the statement. */
 static void note_differences(
     struct operation *operation, const struct sql_statement *statement, const struct topic *topic)
 {
@@ -195,7 +195,7 @@ void operation_create_topic(struct operation *operation, const struct sql_statem
     int64_t ms = statement ? retention_of(statement) : -1;
     const char *inherited =
         own_setting(like.data ? storage_topic(broker->storage, like) : NULL, "retention.ms");
-    /* A table loses old rows only if its own statement asks for that. */
+    /* A table deletes old rows only if its own CREATE statement sets a retention. */
     (void)snprintf(policy, sizeof(policy), "%s", ms >= 0 ? "compact,delete" : "compact");
     if (ms >= 0)
         (void)snprintf(kept, sizeof(kept), "%lld", (long long)ms);
@@ -241,8 +241,8 @@ static void started(struct processors_load *load, int status)
         operation->next(operation);
 }
 
-/* Make the script that declares what the query reads, followed by the query. Returns false after an
- * error. */
+/* Build the processor's script: the declarations of the query's inputs, followed by the query.
+ * Returns false on an error. */
 static bool make_script(
     struct operation *operation, struct sql_error *error, struct bytes *ret_start)
 {

@@ -1,8 +1,8 @@
 /*
- * operation.h - the steps of a statement that changes something.
+ * operation.h - the steps of a statement that changes the catalog, a topic or a query.
  *
- * An operation belongs to a call, and goes from one step to the next when the change before it is
- * durable. It ends with the response.
+ * An operation belongs to a call (struct sql_call). Each step starts when the change of the
+ * previous step is durable. The last step sends the response.
  */
 #ifndef BROKER_SQL_OPERATION_H
 #define BROKER_SQL_OPERATION_H
@@ -13,11 +13,11 @@
 struct operation {
     struct sql_service *service;
     struct sql_call *call;
-    struct sql_entry entry; /* that the statement is about; members can be NULL */
+    struct sql_entry entry; /* the entry that the statement changes; members can be NULL */
     char *topic;
     struct follow *follow; /* of SELECT ... EMIT CHANGES: see follow.h */
     bool replace, delete_topic;
-    /* what the catalog had before; NULL: nothing */
+    /* the texts of the catalog entry before this statement; NULL: none */
     char *old_declaration, *old_query;
     /* the step after the current one; NULL: no step has begun */
     void (*next)(struct operation *operation);
@@ -29,9 +29,9 @@ struct operation {
     struct setting settings[8];
     char idle[24], memory[24];
     char *script;
-    void *owner;           /* the rename of which this is a step: rename.c */
-    char message[400];     /* the response at the end */
-    bool says_declaration; /* respond with the declaration instead */
+    void *owner;           /* the rename that this operation is part of; see rename.c */
+    char message[400];     /* the text of the final response */
+    bool says_declaration; /* respond with the declaration instead of `message` */
 };
 
 /* Begin an operation on the stream or table that the statement names. */
@@ -47,13 +47,13 @@ void operation_fail(struct operation *operation, int status, const char *format,
     PRINTF_LIKE(3, 4);
 /* Store the entry, and continue with `next`. */
 void operation_store_entry(struct operation *operation, void (*next)(struct operation *operation));
-/* Store the entry under its new name, and delete that of the old name, in one write batch. */
+/* Store the entry under its new name and delete the entry `before`, in one write batch. */
 void operation_move_entry(
     struct operation *operation, const char *before, void (*next)(struct operation *operation));
 void operation_delete_entry(struct operation *operation, void (*next)(struct operation *operation));
-/* Create the topic if it is missing, and continue. Its partitions and its retention are properties
- * of the statement; NULL: one partition. `like`: the topic whose retention it gets if the statement
- * has none; or null. */
+/* Create the topic if it is missing, and continue with `next`. The properties of `statement` set
+ * its partitions and retention. If `statement` is NULL, the topic gets one partition. If no
+ * retention is given, it is copied from the topic `like`, which may be null. */
 void operation_create_topic(struct operation *operation, const struct sql_statement *statement,
     struct bytes like, void (*next)(struct operation *operation));
 void operation_delete_topic(struct operation *operation, void (*next)(struct operation *operation));

@@ -17,8 +17,8 @@ enum { CHECK_MS = 100 };
 
 struct renaming {
     struct operation base; /* the entry `a` */
-    struct operation *old; /* the query that it replaces; or NULL */
-    char *name;            /* b */
+    struct operation *old; /* the query that `a` replaces, or NULL */
+    char *name;            /* the new name, `b` */
     struct timer timer;
     struct list link; /* in service->renaming */
 };
@@ -125,8 +125,8 @@ void sql_renames_stop(struct sql_service *service, const struct sql_call *call)
 
 /* ---- the statement --------------------------------------------------------------------------- */
 
-/* Prepare to delete the query that has the new name. Responds and returns false if this must not
- * happen. */
+/* Prepare to delete the query that currently has the new name. If it may not be deleted, respond
+ * with an error and return false. */
 static bool take_old(struct renaming *renaming, struct sql_call *call)
 {
     struct sql_service *service = renaming->base.service;

@@ -76,7 +76,8 @@ void sql_service_open(struct sql_service *service, struct broker *broker, struct
     service->source.list = sql_service_list;
     service->source.context = context;
     service->source.lists = service;
-    service->last_id = (uint64_t)clock_wall_ms(broker->platform->clock); /* new after a restart */
+    /* unique across restarts */
+    service->last_id = (uint64_t)clock_wall_ms(broker->platform->clock);
     sql_follow_clean(service);
     sql_queries_start(service);
 }

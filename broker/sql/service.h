@@ -3,8 +3,8 @@
  *
  * processors/sql/session/execution.h executes a statement as far as it can; statements.c does the
  * rest. A SELECT gets a cursor (cursor.c), which computes its rows page by page on a thread of its
- * own. A continuous query is a processor; the catalog has its text, and the declaration of what it
- * writes.
+ * own. A continuous query is a processor; the catalog stores its text and the declaration of its
+ * output.
  */
 #ifndef BROKER_SQL_SERVICE_H
 #define BROKER_SQL_SERVICE_H
@@ -20,8 +20,8 @@ enum {
     SQL_CURSORS_MAX = 32,
     SQL_PAGE_ROWS = 1000,
     SQL_PAGE_BYTES = 1 << 20,
-    SQL_TIMEOUT_MS = 600000, /* for all pages of a query together, without the time between them */
-    SQL_LEASE_MS = 60000,    /* a cursor is closed if no request for its next page comes */
+    SQL_TIMEOUT_MS = 600000, /* total for all pages of a query, excluding pauses between pages */
+    SQL_LEASE_MS = 60000,    /* a cursor is closed after this long without a page request */
     SQL_WAIT_MS = 5000,      /* how long a page of SELECT ... EMIT CHANGES waits for a row */
 };
 
@@ -38,7 +38,7 @@ struct sql_service {
     uint64_t last_id;
     size_t turn; /* distributes inserted records without a key over the partitions */
     bool stopping;
-    atomic_bool ended; /* `stopping`, for other threads */
+    atomic_bool ended; /* a copy of `stopping` that other threads may read */
     bool manual;       /* clock=manual: time stands still, so a page does not wait for rows */
 };
 
@@ -46,30 +46,31 @@ struct sql_service {
 struct sql_call {
     /* Set by the caller. `text` must stay valid, too. */
     struct bytes text;  /* only its first statement is executed */
-    bool as_text;       /* all values of rows as JSON strings: for readers without 64-bit numbers */
-    size_t rows_max;    /* of a page; 0: SQL_PAGE_ROWS */
+    bool as_text;       /* write all values as JSON strings, for clients without 64-bit numbers */
+    size_t rows_max;    /* rows per page; 0: SQL_PAGE_ROWS */
     size_t memory_max;  /* 0: SQL_MEMORY_DEFAULT */
     int64_t timeout_ms; /* 0: SQL_TIMEOUT_MS */
     /* Let the query read files with csv('path') and json_lines('path'), relative to this directory.
      * Set it only for a caller that may read all files that the broker can. NULL: refuse them. */
     const char *files;
-    /* Called once, on the loop's thread, during the call that started it or later. `status` is one
-     * of HTTP, and `body` the JSON of the control API. The function takes over its memory. */
+    /* Receives the response. It is called exactly once, on the loop's thread, possibly before the
+     * function that started the request returns. `status` is an HTTP status, and `body` is the
+     * control API's JSON. The callback takes over the memory of `body`. */
     void (*done)(struct sql_call *call, int status, struct out *body);
     bool gone; /* the client has disconnected: see sql_service_gone */
     /* ---- private ---- */
-    size_t end;                      /* where the next statement begins */
+    size_t end;                      /* offset in `text` at which the next statement begins */
     struct sql_execution *execution; /* freed with the response; NULL if a cursor has taken it */
 };
 
-/* `wake` causes a turn of the event loop; it is called on other threads. */
+/* Initialize the service. Other threads call `wake` to cause a turn of the event loop. */
 void sql_service_open(struct sql_service *service, struct broker *broker, struct workers *workers,
     void (*wake)(void *context), void *context);
-/* Call it in each turn of the event loop. */
+/* Do the service's pending work. Call this in each turn of the event loop. */
 void sql_service_turn(struct sql_service *service);
 /* End all queries. Jobs may still run afterwards, for a short time. */
 void sql_service_stop(struct sql_service *service);
-/* Let the threads of queries end, after an allocation of the server has failed. */
+/* Wake the query threads so that they can end. Call this after an allocation has failed. */
 void sql_service_abandon(struct sql_service *service);
 /* Free the service, after all jobs have ended. Accepts a zeroed struct. */
 void sql_service_done(struct sql_service *service);
@@ -86,27 +87,27 @@ bool sql_service_cancel(struct sql_service *service, uint64_t id);
 
 /* Respond with a JSON body. Afterwards the call and its execution are not valid. */
 void sql_call_respond(struct sql_call *call, int status, struct out *body);
-/* Respond with {"error": text}, and its place in the text of the call. */
+/* Respond with {"error": text} and the position of the error in the statement. */
 void sql_call_refuse(struct sql_call *call, int status, const struct sql_error *error);
 void sql_call_fail(struct sql_call *call, int status, const char *format, ...) PRINTF_LIKE(3, 4);
 /* Respond with {"message": text}. */
 void sql_call_say(struct sql_call *call, const char *format, ...) PRINTF_LIKE(2, 3);
 
 /* cursor.c */
-/* Open a cursor for the SELECT of the call; or, with `follow`, for the results of a temporary
- * query. Takes over `follow`. */
+/* Open a cursor for the call's SELECT. If `follow` is not NULL, the cursor reads the results of
+ * that temporary query instead, and takes over `follow`. */
 void sql_cursor_open(struct sql_service *service, struct sql_call *call, struct follow *follow);
 /* Continue the cursors that wait for new rows. */
 void sql_cursors_turn(struct sql_service *service);
 void sql_cursors_stop(struct sql_service *service);
 
 /* statements.c */
-/* Do what the state of the call's execution requires. */
+/* Take the next step of a call, depending on the state of call->execution. */
 void sql_call_continue(struct sql_service *service, struct sql_call *call);
 /* Start the queries whose processors are missing or outdated after a crash. */
 void sql_queries_start(struct sql_service *service);
-/* Check that the name of a CREATE is free, or may be replaced. Responds and returns false if not.
- */
+/* Check that the name in a CREATE is unused or may be replaced. If not, respond with an error and
+ * return false. */
 bool sql_check_name(struct sql_service *service, struct sql_call *call);
 /* Check that no query reads a stream or table. Responds and returns false if one does. */
 bool sql_check_unread(struct sql_service *service, struct sql_call *call, const char *name);
@@ -119,7 +120,7 @@ void sql_create_query(struct sql_service *service, struct sql_call *call);
 void sql_insert_statement(struct sql_service *service, struct sql_call *call);
 /* rename.c */
 void sql_rename_statement(struct sql_service *service, struct sql_call *call);
-/* Cancel the rename for which a call waits; NULL: all renames. */
+/* Cancel the rename that `call` waits for. If `call` is NULL, cancel all renames. */
 void sql_renames_stop(struct sql_service *service, const struct sql_call *call);
 
 #endif

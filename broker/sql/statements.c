@@ -262,7 +262,7 @@ static void respond_with_answer(struct sql_call *call)
     sql_call_respond(call, 200, &body);
 }
 
-/* Execute a statement that only a broker can. */
+/* Execute a statement that needs the broker, so that execution.h could not finish it. */
 static void execute(struct sql_service *service, struct sql_call *call)
 {
     enum sql_statement_kind kind = call->execution->statement->kind;
