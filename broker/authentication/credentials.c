@@ -90,7 +90,7 @@ bool credentials_find(const struct broker *broker, const struct listener_config 
     const struct credentials *credentials = broker->credentials;
     struct user_credentials stored;
     uint64_t lsn;
-    credentials_invent(credentials, mechanism, name, ret); /* always, to hide timing */
+    credentials_invent(credentials, mechanism, name, ret); /* always, for equal timing */
     (void)credentials_stored(broker->storage, bytes_text(name), &stored, &lsn);
     bool found = stored.of[mechanism].iterations != 0;
     if (found)
@@ -172,7 +172,7 @@ uint8_t credentials_encode(struct out *to, const struct user_credentials *user)
     return count;
 }
 
-/* Add the new credentials of a user to the write batch. Without any, the user is deleted. */
+/* Add a user's new credentials to the write batch. A user with no credentials is deleted. */
 static void credentials_put(
     struct write_batch *writes, struct bytes name, const struct user_credentials *user)
 {
@@ -189,7 +189,7 @@ void credentials_delete(struct write_batch *writes, struct bytes name)
     write_batch_put(writes, STORE_USER, name, bytes_of(NULL, 0));
 }
 
-/* Return why the change is invalid, or NULL. Sets `ret_code` in that case. */
+/* Return NULL if the change is valid. Otherwise return the reason and set `ret_code`. */
 static const char *credentials_check(const struct storage *storage,
     const struct credential_change *change, const struct user_credentials *user, int16_t *ret_code)
 {

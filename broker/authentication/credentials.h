@@ -27,11 +27,15 @@ struct user_credentials {
 struct credentials *credentials_create(const struct broker_config *config);
 void credentials_destroy(struct credentials *credentials);
 
-/* Find the credential with which a user logs in to a listener; the store takes precedence over the
- * configuration. If there is none, returns false and a dummy credential that matches no password.
- * The dummy stays the same until the broker ends, and has SCRAM_ITERATIONS_DEFAULT iterations, like
- * a configured user. So a client can detect a stored user whose credential has another number of
- * iterations. */
+/*
+ * Find the credential with which a user logs in to a listener. The store takes precedence over the
+ * configuration. For an unknown user, returns false and a dummy credential that matches no
+ * password.
+ *
+ * The dummy stays the same until the broker ends. It has SCRAM_ITERATIONS_DEFAULT iterations, like
+ * a configured user. So a client can detect that a stored user exists if that user's credential has
+ * a different iteration count.
+ */
 bool credentials_find(const struct broker *broker, const struct listener_config *listener,
     enum sasl_mechanism mechanism, const char *name, struct scram_credential *ret);
 
@@ -54,8 +58,8 @@ struct credential_change {
     int32_t iterations; /* SCRAM_ITERATIONS_MIN to SCRAM_ITERATIONS_MAX */
     struct bytes salt, salted_password;
 };
-/* Add a change to the write batch, which may have one change of each user. If the change is not
- * allowed, returns Kafka's error code, and sets `ret_why` to a static text. */
+/* Add a change to the write batch. A write batch may change each user only once. If the change is
+ * not allowed, returns Kafka's error code and sets `ret_why` to a static text. */
 int16_t credentials_change(const struct storage *storage, struct write_batch *writes,
     const struct credential_change *change, const char **ret_why);
 

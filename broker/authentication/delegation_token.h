@@ -53,8 +53,8 @@ bool delegation_token_next_renewer(struct bytes *rest, struct token_principal *r
 /* Return whether a principal may renew and expire the token: its owner and its renewers may. */
 bool delegation_token_is_renewer(
     const struct delegation_token *token, struct token_principal principal);
-/* Return whether the principal is the token's owner, its requester or a renewer. Only these see the
- * token without an access rule. */
+/* Return whether the principal is the token's owner, requester or one of its renewers. All other
+ * principals need an access rule to see the token. */
 bool delegation_token_concerns(
     const struct delegation_token *token, struct token_principal principal);
 

@@ -180,7 +180,7 @@ struct delegation_tokens *delegation_tokens_create(struct broker *broker)
     tokens->timer.fire = check_expiry;
     if (delegation_tokens_enabled(tokens))
         tokens->secret = secret_number(broker->config->token_secret_key);
-    /* Without a secret key, tokens of an earlier configuration still expire. */
+    /* Even without a secret key, tokens from an earlier configuration must be removed. */
     if (delegation_tokens_enabled(tokens) ||
         store_size(broker->storage, STORE_DELEGATION_TOKEN).entries)
         timer_set(

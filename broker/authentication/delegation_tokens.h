@@ -4,8 +4,8 @@
  *
  * A token's HMAC is its secret: a client logs in with it, and requests name the token by it. It
  * consists of the token's id and a MAC of the id with delegation.token.secret.key, so it can be
- * computed and is not stored. If the key changes, tokens that were made with another key do not
- * exist for clients.
+ * computed and is not stored. After the key has changed, clients can no longer find or use the
+ * older tokens.
  *
  * In Kafka, a token whose owner has another type than "User" logs in as the user with the owner's
  * name. Here such a token can be created, but no client can log in with it.
@@ -27,7 +27,7 @@ enum {
 };
 
 struct delegation_tokens *delegation_tokens_create(struct broker *broker);
-/* Accepts NULL. */
+/* Free `tokens`, which may be NULL. */
 void delegation_tokens_destroy(struct delegation_tokens *tokens);
 
 /* Return whether the configuration has a secret key. Without one there are no tokens. */
@@ -41,10 +41,11 @@ void delegation_tokens_hmac(const struct delegation_tokens *tokens, struct uuid 
 /* Return whether there is room for another token whose value in the store has this size. */
 bool delegation_tokens_have_room(const struct delegation_tokens *tokens, size_t size);
 
-/* Decode a value of the store, or find a token by its id as text or by its HMAC. Return false if
- * there is no such token, or if it was made with another secret key. Expired tokens exist until
- * they are removed. The texts of `ret` are valid until the next log_commit. `ret_lsn`: the log
- * position that must be durable before a response shows the result. */
+/* Get a token from a stored value (_decode), by its id as text (_find), or by its HMAC
+ * (_find_hmac). All three return false if there is no such token, or if it was made with another
+ * secret key. Expired tokens are found until they are removed. The texts of `ret` are valid until
+ * the next log_commit. `ret_lsn` is the log position that must be durable before a response shows
+ * the result. */
 bool delegation_tokens_decode(
     const struct delegation_tokens *tokens, struct bytes value, struct delegation_token *ret);
 bool delegation_tokens_find(const struct delegation_tokens *tokens, struct bytes id,

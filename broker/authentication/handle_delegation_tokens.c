@@ -107,9 +107,9 @@ static void change_log(const struct request *request, const char *id, bool remov
     audit_end(request->broker, CLIENT_LOG_CHANGE, &line);
 }
 
-/* Write the token, or remove it if `token` is NULL, and finish the request when this is durable. If
- * the log is full, `again` is called later. Returns 0, or a Kafka error code; then the caller must
- * finish the request. */
+/* Write the token, or remove it if `token` is NULL. The request is finished when the change is
+ * durable. If the write-ahead log is full, `again` is called later. Returns 0 or a Kafka error
+ * code. After an error, the caller must finish the request. */
 static int16_t change_commit(struct request *request, const struct delegation_token *token,
     void (*again)(struct request *request))
 {
@@ -252,7 +252,7 @@ void handle_create_delegation_token(struct request *request)
     struct create_delegation_token_response *response = request->response;
     struct token_change *change = change_begin(request);
     struct token_principal client = client_of(request);
-    /* A copy, because the connection's text changes when the client logs in again. */
+    /* Copy the name, because the connection's principal changes if the client logs in again. */
     char *name = change ? response_strdup(request, client.name) : NULL;
     if (!name)
         return;
@@ -376,14 +376,14 @@ void handle_expire_delegation_token(struct request *request)
 
 /* ---- DescribeDelegationToken ---- */
 
-/* Fills the response, or only counts if its array is NULL. */
+/* State of a pass over the tokens. It only counts them while the response's array is NULL. */
 struct description {
     struct request *request;
     int32_t count;
     bool failed;
 };
 
-/* Return whether the client wants to see the token, and may see it. */
+/* Return whether the token matches the request's owners, and the client may see it. */
 static bool describe_selects(
     const struct request *request, struct bytes id, const struct delegation_token *token)
 {

@@ -79,7 +79,7 @@ static void handshake_without_sasl(struct request *request)
     request_finish(request);
 }
 
-/* List the mechanisms of the listener in the response. Returns whether `wanted` is one of them. */
+/* List the listener's mechanisms in the response. Returns whether `wanted` is among them. */
 static bool handshake_choose(
     struct request *request, struct bytes wanted, enum sasl_mechanism *ret_mechanism)
 {
@@ -151,7 +151,7 @@ static void authenticate_fail(struct request *request, int16_t code, const char 
     login_fail(request);
 }
 
-/* Log why the login is refused, and fail. */
+/* Log why the login is refused, and then call authenticate_fail. */
 static void authenticate_refuse(struct request *request, int16_t code, const char *text)
 {
     broker_log_client(
@@ -237,7 +237,7 @@ static int scram_begin(
     if (scram_read_first(&exchange->scram, token))
         return -EBADMSG;
     bool known = scram_find_credential(request, exchange, &credential);
-    if (exchange->scram.by_token && !known) /* ids are random: no need to hide this */
+    if (exchange->scram.by_token && !known) /* random token ids need no hiding */
         return -EACCES;
     CHECK(RAND_bytes(random, sizeof(random)) == 1);
     for (size_t i = 0; i < NONCE_SIZE; i++)
@@ -259,7 +259,7 @@ static void scram_accept(struct request *request, const struct scram_exchange *s
         return;
     }
     if (!delegation_tokens_find_valid(broker->delegation_tokens, scram->name, &token)) {
-        authenticate_refuse_message(request, scram->mechanism); /* removed since the challenge */
+        authenticate_refuse_message(request, scram->mechanism); /* token was removed meanwhile */
         return;
     }
     const char *owner = response_strdup(request, token.owner.name);

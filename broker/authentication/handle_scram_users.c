@@ -159,7 +159,7 @@ void handle_describe_user_scram_credentials(struct request *request)
 
 /* ---- AlterUserScramCredentials ---- */
 
-/* request->state is an array of struct credential_change, one for each row of the response. */
+/* Try to commit the changes in request->state: one struct credential_change per response row. */
 
 static void alter_attempt(struct request *request)
 {

@@ -34,9 +34,10 @@ struct jwks {
     size_t count, capacity;
 };
 
-/* Read the keys that can verify signatures. Others are skipped: those for encryption, symmetric and
- * private ones, RSA keys with less than 2048 bits. Returns 0; -EINVAL if the text is not a JWKS;
- * -ENOKEY if it is one, but has no usable key, or too many. Appends the reason to `why`. */
+/* Read the keys that can verify signatures. Skips encryption keys, symmetric keys, private keys,
+ * and RSA keys with less than 2048 bits. Returns 0 on success, -EINVAL if the text is not a JWKS,
+ * and -ENOKEY if the JWKS has no usable key or too many keys. On an error, appends the reason to
+ * `why`. */
 int jwks_read(struct bytes text, struct jwks *ret, struct out *why) MUST_CHECK;
 /* Free the keys. Accepts a zeroed struct. */
 void jwks_done(struct jwks *keys);

@@ -2,9 +2,9 @@
  * jwks_source.h - the keys that verify the tokens of one listener. They are read at the start, and
  * then periodically, from the configured file or URL.
  *
- * All functions run on the event loop. Reading runs on the thread pool, except at the start. If it
- * fails, the earlier keys stay in use, and it is tried again after a while. A JWKS without
- * a usable key does not count as a failure: its provider has withdrawn the earlier keys.
+ * All functions run on the event loop. The keys are read on the thread pool, except at the start.
+ * If a read fails, the earlier keys stay in use, and the read is retried later. A JWKS without a
+ * usable key does not count as a failure: its provider has withdrawn the earlier keys.
  */
 #ifndef BROKER_AUTHENTICATION_JWKS_SOURCE_H
 #define BROKER_AUTHENTICATION_JWKS_SOURCE_H
@@ -15,7 +15,7 @@
 #include "broker/config/config.h"
 #include "storage/platform/platform.h"
 
-/* One version of the keys. Jobs on other threads use it while a newer one is read. */
+/* One version of the keys. It is reference-counted, because jobs use it during a refresh. */
 struct jwks_version {
     struct jwks keys;
     uint32_t references;
@@ -42,16 +42,16 @@ struct jwks_source {
     atomic_bool stopping;
 };
 
-/* Read the keys, which blocks for up to JWKS_TIMEOUT_MS. Returns 0, or -ENOKEY and logs the reason.
- * The caller has set `listener`, and zeroed the rest. */
+/* Read the keys for the first time, blocking for up to JWKS_TIMEOUT_MS. Before the call, zero the
+ * struct and set `listener`. Returns 0, or logs the reason and returns -ENOKEY. */
 int jwks_source_open(struct jwks_source *source, struct platform *platform) MUST_CHECK;
-/* Read the keys again, because a token names an unknown one. Returns false if they were read less
- * than JWKS_UNKNOWN_MS ago. Otherwise `updated` will be called. */
+/* Start to read the keys again, because a token names an unknown key. Returns true if `updated`
+ * will be called, and false if the keys were read less than JWKS_UNKNOWN_MS ago. */
 bool jwks_source_refresh(struct jwks_source *source) MUST_CHECK;
 /* Stop refreshing, and abort a running transfer. */
 void jwks_source_stop(struct jwks_source *source);
-/* Free the keys. The thread pool must have finished or dropped its jobs. Accepts a zeroed
- * struct. */
+/* Free the keys. Call this only after the thread pool has finished or dropped its jobs. Accepts a
+ * zeroed struct. */
 void jwks_source_done(struct jwks_source *source);
 
 enum {

@@ -25,7 +25,7 @@ enum {
     DER_SIZE_MAX = 160, /* enough for a P-521 signature */
 };
 
-/* Times after this are refused, so that calculations with them cannot overflow. */
+/* Later times are refused, so that calculations with a time cannot overflow. */
 static const int64_t seconds_max = INT64_C(1000000000000000);
 
 struct algorithm {
@@ -74,7 +74,8 @@ struct object {
     struct json_values json;
 };
 
-/* Parse a part. Returns NULL if it is not a JSON object in base64. Call object_done in any case. */
+/* Parse a part of a token. Returns NULL unless it is a JSON object in base64. Always call
+ * object_done afterwards. */
 static const struct json_value *object_parse(struct object *to, struct bytes part)
 {
     size_t len;
@@ -123,7 +124,7 @@ static bool is_text_in_any_case(const struct json_value *value, const char *text
 
 /* ---- signature ---- */
 
-/* Return the algorithm, or NULL and the reason if the header is not accepted. */
+/* Return the header's algorithm. If the header is refused, return NULL and set `ret_why`. */
 static const struct algorithm *jwt_algorithm(const struct json_value *header, const char **ret_why)
 {
     const struct json_value *name = member(header, "alg"), *encoded = member(header, "b64");
@@ -141,7 +142,7 @@ static const struct algorithm *jwt_algorithm(const struct json_value *header, co
     return NULL;
 }
 
-/* Return 1 if the header and the key have the same label, -1 if they differ, 0 if one has none. */
+/* Compare a label of the header with the key's: 1 if equal, -1 if different, 0 if one is unset. */
 static int label_agrees(
     const struct json_value *const *wanted, const struct jwk *key, enum jwk_label label)
 {
@@ -150,9 +151,10 @@ static int label_agrees(
     return is_text(wanted[label], key->labels[label]) ? 1 : -1;
 }
 
-/* Return the key of the algorithm's type with the id in the header; without an id, any key
- * qualifies. Ties are broken by thumbprint, then algorithm, then order. *ret_doubtful is set if the
- * key's thumbprint differs from the header's. */
+/* Return the best key for a token. The key must have the algorithm's key type, and the header's key
+ * id if there is one. Among several such keys, a matching thumbprint wins, then a matching
+ * algorithm, then the earlier key. Sets *ret_doubtful if the key's thumbprint differs from the
+ * header's. */
 static EVP_PKEY *jwt_find_key(const struct jwks *keys, const struct json_value *header,
     const struct algorithm *algorithm, bool *ret_doubtful)
 {
@@ -244,7 +246,8 @@ static int jwt_check_signature(
 
 /* ---- claims ---- */
 
-/* Read a time claim in whole seconds, or `missing` if it is absent. Returns false if invalid. */
+/* Read a time claim in whole seconds. An absent claim yields `missing`. Returns false if the claim
+ * is invalid. */
 static bool jwt_read_time(
     const struct json_value *claims, const char *name, int64_t missing, int64_t *ret)
 {
@@ -274,7 +277,7 @@ static const char *jwt_check_times(const struct json_value *claims,
     *ret_expires = expires * MS_PER_S;
     if (now - skew >= expires || issued > expires || begins > expires)
         return "the token has expired";
-    /* A day allows for a provider with a wrong time zone. */
+    /* Allow one extra day, in case the identity provider has a wrong time zone. */
     if (issued > now + skew + 24 * 3600)
         return "the token was issued in the future (iat); is the broker's clock behind?";
     return now + skew < begins ? "the token is not valid yet (nbf)" : NULL;
@@ -344,7 +347,8 @@ static bool jwt_scopes_are_valid(const struct json_value *scopes)
 }
 
 /* Return whether a text is a valid user name. Control characters are refused because names are
- * logged, and U+FFFD because all lone surrogates decode to it, which would merge names. */
+ * logged. U+FFFD is refused because all lone surrogates decode to it, so different names would
+ * become equal. */
 static bool jwt_name_is_valid(struct bytes whole, struct bytes trimmed)
 {
     static const char replacement[] = "\xef\xbf\xbd";

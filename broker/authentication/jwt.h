@@ -16,9 +16,10 @@ struct jwt {
     int64_t expires_ms; /* since 1970 */
 };
 
-/* Verify a token. `now_ms` is the time since 1970. Returns 0 and fills `ret`, whose subject the
- * caller frees. Otherwise sets `ret_why` to a static text and returns -ENOKEY if no key has the id
- * or the thumbprint in the token, or -EACCES for all other reasons. May be called on any thread. */
+/* Verify a token. `now_ms` is the time since 1970. On success, returns 0 and fills `ret`; the
+ * caller frees ret->subject. On failure, sets `ret_why` to a static text. The error is -ENOKEY if
+ * no key has the token's key id or thumbprint, and -EACCES otherwise. May be called on any
+ * thread. */
 int jwt_verify(struct bytes token, const struct jwks *keys, const struct oauth_config *rules,
     int64_t now_ms, struct jwt *ret, const char **ret_why) MUST_CHECK;
 

@@ -37,7 +37,7 @@ const struct sasl_user *plain_verify(const struct sasl_config *login, struct byt
     for (size_t i = 0; i < login->user_count; i++)
         if (bytes_equal_text(name, login->users[i].name))
             user = &login->users[i];
-    /* Do the same work for an unknown user, so that timing does not reveal it. */
+    /* Do the same work for an unknown user, so that timing does not reveal which users exist. */
     bool equal = plain_password_equals(password, user ? bytes_text(user->password) : name);
     return user && equal && (as.len == 0 || bytes_equal(as, name)) ? user : NULL;
 }

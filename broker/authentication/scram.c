@@ -180,8 +180,8 @@ void scram_challenge(struct scram_exchange *exchange, const struct scram_credent
     out_bytes(&exchange->messages, to->data + start, to->len - start);
 }
 
-/* Return whether the client has sent the nonce of this login. librdkafka before 2.6.1 sends its own
- * part twice; the server's part must be right in any case. */
+/* Return whether the client has sent the nonce of this login. librdkafka before 2.6.1 sends the
+ * client's part of the nonce twice, which is accepted. The server's part must always be right. */
 static bool scram_nonce_equals(const struct scram_exchange *exchange, struct bytes nonce)
 {
     struct bytes expected = bytes_of(exchange->nonce.data, exchange->nonce.len);

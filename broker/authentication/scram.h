@@ -56,7 +56,7 @@ void scram_derive_from_password(
  * the message does not continue with this attribute. */
 bool scram_cut(struct bytes *rest, char key, struct bytes *value) MUST_CHECK;
 
-/* One login. Initialize it with zeros and the mechanism. */
+/* The state of one login. To initialize it, zero it and set `mechanism`. */
 struct scram_exchange {
     enum sasl_mechanism mechanism;
     char name[SCRAM_NAME_MAX + 1];
@@ -69,8 +69,8 @@ struct scram_exchange {
     bool by_token; /* `name` is the id of a delegation token, and its HMAC the password */
 };
 
-/* Read the client's first message, and set `name` and `by_token`. Returns 0, or -EBADMSG if it is
- * malformed or wants to act as another user. */
+/* Read the client's first message, and set `name` and `by_token`. Returns 0, or -EBADMSG if the
+ * message is malformed or the client wants to act as another user. */
 int scram_read_first(struct scram_exchange *exchange, struct bytes token) MUST_CHECK;
 /* Append the server's first message to `to`. `nonce` is printable text without commas. */
 void scram_challenge(struct scram_exchange *exchange, const struct scram_credential *credential,

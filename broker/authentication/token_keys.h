@@ -1,8 +1,8 @@
 /*
  * token_keys.h - derives the SCRAM credentials of new delegation tokens.
  *
- * This takes milliseconds, so it runs on the thread pool, for one token at a time. The other
- * threads of the pool stay free for the disk.
+ * A derivation takes milliseconds, so it runs on the thread pool, for one token at a time. The
+ * other threads of the pool stay free for the disk.
  */
 #ifndef BROKER_AUTHENTICATION_TOKEN_KEYS_H
 #define BROKER_AUTHENTICATION_TOKEN_KEYS_H

@@ -14,8 +14,8 @@ struct platform;
 struct token_check;
 struct token_verifier;
 
-/* Read the keys of all listeners with OAUTHBEARER. Returns 0, or -ENOKEY after logging why a
- * listener has none. */
+/* Create the verifier, and read the keys of all listeners with OAUTHBEARER. If a listener has no
+ * keys, logs the reason and returns -ENOKEY. Otherwise returns 0. */
 int token_verifier_create(struct token_verifier **ret, const struct broker_config *config,
     struct platform *platform) MUST_CHECK;
 /* Stop refreshing the keys. */
@@ -23,8 +23,8 @@ void token_verifier_stop(struct token_verifier *verifier);
 /* Free the verifier. The thread pool must have finished or dropped its jobs. Accepts NULL. */
 void token_verifier_destroy(struct token_verifier *verifier);
 
-/* Verify a token that lies in `frame`. `done` is called later, and gets the token's user, or NULL
- * and the reason. The token is overwritten afterwards. */
+/* Start to verify `token`, which points into `frame`. `done` is called later with the token's user,
+ * or with NULL and the reason for the refusal. The token's bytes are overwritten afterwards. */
 struct token_check *token_verify(struct token_verifier *verifier,
     const struct listener_config *listener, struct buffer *frame, struct bytes token,
     void (*done)(void *context, const struct jwt *jwt, const char *why), void *context);
