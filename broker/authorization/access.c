@@ -12,7 +12,7 @@
 #include "broker/request/request.h"
 #include "protocol/kafka/messages.h"
 
-/* Write an IPv6 address as Java does, without "::". Returns null for other texts. */
+/* Format an IPv6 address as Java does, without "::". Returns null if `host` is not IPv6. */
 static struct bytes long_host(const char *host, char to[INET6_ADDRSTRLEN])
 {
     uint8_t address[16];
@@ -113,7 +113,7 @@ static void log_decision(const struct request *request, bool allowed, int32_t op
     audit_end(broker, kind, &line);
 }
 
-/* Log a denial, and with log.level=debug also a permission. Returns `allowed`. */
+/* Log a denial. With log.level=debug, also log an allowed operation. Returns `allowed`. */
 static bool decided(const struct request *request, bool allowed, int32_t operation,
     enum access_type type, struct bytes name)
 {

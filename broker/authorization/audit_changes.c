@@ -30,7 +30,7 @@ struct change_line {
     const char *what; /* such as "created topics" */
     struct out text;
     uint32_t left_out; /* changes that did not fit */
-    bool suppressed;   /* there were too many lines in this second */
+    bool suppressed;   /* the audit log's rate limit was reached */
 };
 
 /* Begin the text of one more change. Returns NULL if it does not fit. */
@@ -134,8 +134,8 @@ static const char *resource_name(int8_t type)
     }
 }
 
-/* Return whether the log may show the value of a key. Only broker keys can be secrets; unknown
- * broker keys are treated as such. */
+/* Return whether the log may show the value of a key. Only broker keys can be secrets. An unknown
+ * broker key is treated as a secret. */
 static bool is_public(int8_t type, struct bytes name)
 {
     const struct config_key *key = config_key_find(name);
@@ -353,7 +353,7 @@ static void deleted_share_offsets(struct change_line *line)
 }
 
 /* Log a client that commits offsets without being a member of the group. Administrators reset
- * offsets this way, but some consumers always do it, so repeats are logged once an hour. */
+ * offsets this way. Some consumers always commit like this, so repeats are logged once an hour. */
 static void committed_offsets(struct change_line *line)
 {
     enum { REPEAT_MS = 3600 * 1000 };

@@ -60,7 +60,7 @@ static int8_t permission_number(const struct access_rule *rule)
 
 /* ---- DescribeAcls ---- */
 
-/* Fills the response, or only counts if the arrays are NULL. */
+/* State of a pass over the rules. It fills the response, or only counts if the arrays are NULL. */
 struct description {
     struct request *request;
     struct describe_acls_response_resource *resources;
@@ -192,7 +192,7 @@ static void create_attempt(struct request *request)
             }
         }
         result->error_message = bytes_text(problem ? problem : "");
-        if (!problem) /* even if it exists, to wait until it is durable */
+        if (!problem) /* also an existing rule, so that the response waits until it is durable */
             stored_rules_put(&commit->writes, &rule, true);
     }
     int status = commit_run_or_park(commit, create_attempt);
@@ -231,7 +231,7 @@ void handle_create_acls(struct request *request)
 
 /* ---- DeleteAcls ---- */
 
-/* Deletes the rules that match a filter, or only counts them if `result` is NULL. */
+/* State for deleting the rules that match a filter. If `result` is NULL, they are only counted. */
 struct deletion {
     struct request *request;
     struct write_batch *writes;
@@ -275,7 +275,7 @@ static bool is_between(int number, int low, int high)
     return number >= low && number <= high;
 }
 
-/* Return the error for a filter with a number that Kafka does not know, or 0. */
+/* Return an error if the filter has an enum value that Kafka does not define, otherwise 0. */
 static int16_t check_deletion(const struct delete_acls_request_filter *filter)
 {
     bool known = is_between(filter->resource_type_filter, ACCESS_ANY, ACCESS_USER) &&

@@ -11,13 +11,13 @@ const char *access_operation_name(int32_t operation);
 /* Return "literal" or "prefixed". */
 const char *access_pattern_name(enum access_pattern pattern);
 
-/* Return the bit of Kafka's number of an operation, or 0 if there is none. */
+/* Convert Kafka's number of an operation to its bit. Returns 0 for an unknown number. */
 int32_t access_operation_bit(int8_t number);
 /* Append a rule to a line of the log: `ALLOW READ of prefixed topic "a" to "User:ada" at "*"`. */
 void access_rule_describe(struct out *line, const struct access_rule *rule);
 
-/* Return the type, the operation or the pattern with a name, or 0 if there is none. Letter case and
- * the characters between words do not matter: "DescribeConfigs" is an operation, too. */
+/* Look up a type, an operation or a pattern by name. Returns 0 for an unknown name. Letter case and
+ * word separators are ignored, so "DescribeConfigs" finds DESCRIBE_CONFIGS. */
 int access_type_find(const char *name);
 int32_t access_operation_find(const char *name);
 int access_pattern_find(const char *name);

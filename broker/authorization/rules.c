@@ -376,7 +376,7 @@ static const struct pattern *longest_prefix(
         size_t common = common_length(pattern->key.name, name);
         if (common == pattern->key.name.len)
             return pattern;
-        /* any matching pattern sorts before this one, so it is a prefix of the common part */
+        /* A matching pattern sorts before `pattern`, so it is a prefix of the common part. */
         name.len = common;
     }
     return NULL;
@@ -426,7 +426,7 @@ int32_t access_rules_operations(const struct access_rules *rules,
     return allowed & ~verdict.denied;
 }
 
-/* Return the deciding rule of a grant: the one for exactly this operation, or else another. */
+/* Return the rule of a grant that caused a decision. Prefer the rule for exactly `operation`. */
 static struct access_rule deciding_rule(
     const struct grant *grant, int32_t rules, int32_t operation, bool allows)
 {

@@ -31,7 +31,7 @@ enum { PERMISSION_ANY = 1, PERMISSION_DENY = 2, PERMISSION_ALLOW = 3 };
 
 enum {
     ACCESS_RULES_MAX = 100000,   /* rules in a set */
-    ACCESS_RULE_TEXT_MAX = 4096, /* bytes of name, principal and host of a rule together */
+    ACCESS_RULE_TEXT_MAX = 4096, /* total bytes of a rule's name, principal and host */
 };
 
 /* The error text for when access_rules_room returns false. */
@@ -63,8 +63,8 @@ struct access_filter {
 /* A client that asks for access. */
 struct access_client {
     struct bytes principal; /* "User:ada" */
-    /* The address in the forms that rules may have: an IPv6 address has two, "::1" and
-     * "0:0:0:0:0:0:0:1". The second is null if there is only one. */
+    /* The client's address, in each spelling that a rule may use. An IPv6 address has two, such as
+     * "::1" and "0:0:0:0:0:0:0:1". If there is only one spelling, hosts[1] is null. */
     struct bytes hosts[2];
 };
 
@@ -101,17 +101,17 @@ bool access_rules_has(const struct access_rules *rules, const struct access_rule
 void access_rules_match(const struct access_rules *rules, const struct access_filter *filter,
     bool (*each)(void *context, const struct access_rule *rule), void *context);
 
-/* Return the operations that the client may perform on a resource, as bits. A bit can be set
- * although resources of the type do not have the operation. */
+/* Return the operations that the client may perform on a resource, as bits. The result can include
+ * operations that do not apply to this resource type. */
 int32_t access_rules_operations(const struct access_rules *rules,
     const struct access_client *client, enum access_type type, struct bytes name);
 /* Return whether the client may perform the operation (one bit) on a resource, and why. */
 struct access_decision access_rules_decide(const struct access_rules *rules,
     const struct access_client *client, int32_t operation, enum access_type type,
     struct bytes name);
-/* Return whether the client may perform the operation on at least one resource of a type, as Kafka
- * computes it: a resource with the name "hardcode" is tried first, and then only rules for exactly
- * this operation or for all operations count. */
+/* Return whether the client may perform the operation on at least one resource of a type. This
+ * follows Kafka's algorithm. It first tries a resource named "hardcode". After that, it considers
+ * only rules for exactly this operation or for all operations. */
 bool access_rules_any(const struct access_rules *rules, const struct access_client *client,
     int32_t operation, enum access_type type);
 

@@ -20,13 +20,13 @@ struct broker_config;
 #define STORED_RULES_TOO_MANY                                                                      \
     "These are too many access rules for one request; change fewer at a time"
 
-/* Create the set of rules that the configuration asks for, and fill it from the store. Sets NULL if
- * there is no authorizer. Returns 0, or -EBADMSG if this version cannot read a stored rule. */
+/* Create the set of rules, and fill it from the store. Sets *ret_rules to NULL if no authorizer is
+ * configured. Returns 0, or -EBADMSG if this version cannot read a stored rule. */
 int stored_rules_load(struct access_rules **ret_rules, const struct broker_config *config,
     const struct storage *storage) MUST_CHECK;
-/* Apply a change of the store. Does nothing if it has another kind. */
+/* Apply a change of the store to the rules. Ignores changes that are not about access rules. */
 void stored_rules_changed(struct access_rules *rules, const struct store_change *change);
-/* Add the creation or the deletion of a rule to the write batch. */
+/* Add a rule to the write batch: its creation if `exists` is true, otherwise its deletion. */
 void stored_rules_put(struct write_batch *writes, const struct access_rule *rule, bool exists);
 
 #endif
