@@ -25,7 +25,7 @@
 
 static const int64_t MS_PER_MINUTE = 60000, MS_PER_HOUR = 3600000;
 
-enum { WAL_FILE_IN_MEMORY = 1 << 20 }; /* keeps the start quick */
+enum { WAL_FILE_IN_MEMORY = 1 << 20 }; /* a small file keeps the start quick */
 
 /* ---- keys ----------------------------------------------------------------------------------- */
 
@@ -279,9 +279,8 @@ static void config_set_topic_default(struct broker_config *config, const char *t
         config_error(report, where, topic_key, text, "%s", error);
 }
 
-/* Sets the default of a topic's key from a broker's key that has another unit, such as
- * log.retention.hours. The broker's key in the same unit (log.retention.ms) has precedence, because
- * its value is applied later. */
+/* Sets the default of a topic key from a broker key in another unit, such as log.retention.hours.
+ * If log.retention.ms is set too, it wins, because it is applied later. */
 static void config_set_from_unit(struct broker_config *config, const char *name, int64_t factor,
     const char *topic_key, struct config_report *report)
 {
@@ -413,11 +412,11 @@ static void config_finish_node_id(struct broker_config *config, struct config_re
     config->node_id = (int32_t)id;
 }
 
-/* If wal.file.bytes is not set, enlarges the ring buffer of the write-ahead log until a record
- * batch of message.max.bytes fits into a write batch, which can use five sixteenths of the ring.
- * The ring gets at most an eighth of memory.limit. A record batch that does not fit is written to a
- * segment of its own (storage/write/large_batch.h), but millrace_commit refuses it. With data in
- * memory, a small ring makes the start quick. */
+/* Chooses the size of the write-ahead log's ring buffer, unless wal.file.bytes is set. A write
+ * batch can use 5/16 of the ring. The ring is enlarged until a record batch of message.max.bytes
+ * fits into a write batch, but to at most 1/8 of memory.limit. A record batch that does not fit
+ * gets a separate segment (storage/write/large_batch.h), but millrace_commit refuses such a batch.
+ * With data in memory, a small ring makes the start quick. */
 static void config_finish_ring(struct broker_config *config)
 {
     int64_t largest = config->topic_defaults.max_message_bytes, max = config->memory_limit / 8;

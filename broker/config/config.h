@@ -57,15 +57,15 @@ const struct config_key *config_keys(size_t *ret_count);
 /* Returns the key of this name, or NULL if there is none. */
 const struct config_key *config_key_find(struct bytes name);
 /* Returns KEY for a name of the form listener.name.NAME.KEY, which sets KEY for one listener.
- * Returns NULL if the name has another form, or if KEY does not exist. Keys of SASL have the
- * mechanism before them: listener.name.NAME.plain.sasl.jaas.config. */
+ * Returns NULL if the name has another form, or if KEY does not exist. A SASL key is preceded by
+ * its mechanism, as in listener.name.NAME.plain.sasl.jaas.config. */
 const struct config_key *config_key_of_listener(struct bytes name);
-/* Returns the key that the user probably meant with an unknown name. The two names differ only in
- * letter case, in the separators of words, in one letter, or in two letters of a long name. Returns
- * NULL if there is no such key. */
+/* Returns the key that the user probably meant by an unknown name, or NULL if no key is similar. A
+ * similar name differs only in letter case, in word separators, or in one letter (two letters if
+ * the name is long). */
 const struct config_key *config_key_nearest(struct bytes name);
-/* Returns whether a key has an effect. If the key sets the default of a topic's key, returns the
- * effect of the topic's key. */
+/* Returns whether a key has an effect. A key that sets the default of a topic key has the same
+ * effect as that topic key. */
 enum config_effect config_key_effect(const struct config_key *key);
 /* Returns whether the key can be changed at run time (dynamic_config.h). */
 bool config_key_dynamic(const struct config_key *key);
@@ -163,18 +163,18 @@ struct config_value {
     enum config_source source;
 };
 
-/* The configuration from the start of the broker, which does not change. dynamic_config.h has a
- * copy to which it applies changes at run time. */
+/* The configuration at the start of the broker. It never changes: dynamic_config.h applies changes
+ * at run time to a copy. */
 struct broker_config {
     /* identity */
     int32_t node_id;
-    char *cluster_id;         /* NULL: the id that the storage created */
+    char *cluster_id;         /* NULL: use the id that the storage generated */
     char *rack;               /* NULL: none */
     char *log_dir;            /* absolute, or ":memory:"; never NULL after broker_config_finish */
     char *control_socket;     /* see broker_config_control_socket */
     char *metrics_listener;   /* HOST:PORT; NULL: no metrics over HTTP */
     char *processors_program; /* path of `millrace` for worker processes; NULL: this program */
-    bool embedded;            /* set by the library at the start: listeners can be empty */
+    bool embedded;            /* set by the library; `listeners` may then be empty */
     bool in_memory;           /* log_dir is ":memory:" */
     bool clock_manual;
     int64_t clock_start_ms;    /* -1: the system's time */
@@ -230,7 +230,7 @@ struct broker_config {
     int32_t socket_backlog;
     int32_t connections_max, connections_per_ip_max;
     int32_t accept_rate_max;
-    int32_t quota_window_num, quota_window_seconds;       /* samples, and the length of each */
+    int32_t quota_window_num, quota_window_seconds; /* number of samples; seconds per sample */
     int32_t mutation_window_num, mutation_window_seconds; /* for controller_mutation_rate */
     int64_t connections_max_idle_ms;                      /* below 0: no limit */
     int64_t connections_first_request_max_ms;             /* below 0: no limit */
@@ -269,7 +269,7 @@ struct broker_config {
     int64_t cleaner_backoff_ms, cleaner_dedupe_bytes;
     double cleaner_bytes_per_second;
     int64_t disk_free_min_bytes; /* -1: the default of the storage */
-    uint32_t segment_files_max;  /* from the limit of open files, not from a key; 0: unknown */
+    uint32_t segment_files_max;  /* derived from the open-file limit, not from a key; 0: unknown */
     uint64_t file_size_max;      /* the system's limit of file sizes, not from a key; 0: none */
     bool accept_loss;            /* from the option --accept-loss, not from a key */
 
@@ -310,7 +310,7 @@ void broker_config_set_option(
 
 /* Registers a file or directory with secrets that no key names, such as the configuration file. */
 void broker_config_add_secret_path(struct broker_config *config, const char *path);
-/* Calls `each` for these paths, and for the keystores and truststores of all listeners. */
+/* Calls `each` for the registered secret paths, and for all keystores and truststores. */
 void broker_config_each_secret_path(const struct broker_config *config,
     void (*each)(void *context, const char *path), void *context);
 
@@ -344,8 +344,8 @@ const char *broker_config_listener_value(
 const char *broker_config_listener_own_value(
     const struct broker_config *config, const struct listener_config *listener, const char *key);
 
-/* Parses a text that config_value_check returned, and stores the value in the key's field. Must not
- * be called for a key whose field is a text. */
+/* Stores a value in the key's field of `config`. `text` must be a result of config_value_check. The
+ * key's field must not be a string. */
 void broker_config_apply(
     struct broker_config *config, const struct config_key *key, const char *text);
 
@@ -353,8 +353,8 @@ void broker_config_apply(
  * Returns 0, or -EINVAL if the text is invalid. Free *ret_host with mem_free. */
 int config_parse_address(const char *text, char **ret_host, int32_t *ret_port) MUST_CHECK;
 
-/* Returns the default data directory: /var/lib/millrace for root or without a home directory, else
- * HOME/.local/share/millrace. Free it with mem_free. */
+/* Returns the default data directory, HOME/.local/share/millrace. For root, or without a home
+ * directory, it is /var/lib/millrace. Free the result with mem_free. */
 char *config_default_dir(const char *home, bool root);
 
 #endif

@@ -877,9 +877,9 @@ static const struct config_key keys[] = {
     KEY("zookeeper.sync.time.ms", STRING, NULL, WHY_REMOVED),
 };
 
-/* Keys that can be changed at run time, in addition to all topic defaults. Kafka can also change
- * the keys of SASL, the listeners, and the connection limits of single client addresses. Millrace
- * reads these keys only at the start. */
+/* Keys that can be changed at run time, in addition to all topic defaults. Unlike Kafka, Millrace
+ * reads the SASL keys, the listeners and the connection limits of single client addresses only at
+ * the start. */
 static const char *const dynamic_names[] = {
     "background.threads",
     "cordoned.log.dirs",

@@ -193,10 +193,10 @@ static bool listener_is_local(const char *host)
            strcmp(host, "::1") == 0;
 }
 
-/* If advertised.listeners is set and `listeners` is not, sets `listeners` so that clients can reach
- * the broker. If the addresses come from the environment, the broker listens on the advertised
- * ports, as in Apache Kafka's container images. Otherwise it listens on port 9092 of all addresses,
- * unless all advertised addresses are local. */
+/* Derives `listeners` if only advertised.listeners is set, so that clients can reach the broker. If
+ * the addresses come from the environment, the broker listens on the advertised ports, as in Apache
+ * Kafka's container images. Otherwise it listens on port 9092 of all addresses, unless all
+ * advertised addresses are local. */
 static void listener_derive(struct broker_config *config)
 {
     const struct config_key *key = config_key_find(bytes_text("listeners"));

@@ -16,7 +16,7 @@ static const char *config_effect_text(const struct config_key *key)
     return "refused";
 }
 
-/* Append KEY=VALUE without a newline; commented out if it is `idle` or a secret is hidden. */
+/* Append KEY=VALUE without a newline. Comment it out if `idle` is set or a secret was hidden. */
 static void config_print_line(
     const struct config_key *key, const char *name, const char *value, bool idle, struct out *out)
 {

@@ -3,8 +3,7 @@
  * refuses.
  *
  * Kafka checks the same rules at its start. A value that breaks a rule is an error if the broker
- * cannot work with it. Otherwise it causes a warning, because Kafka would not start with this
- * value.
+ * cannot work with it. Otherwise the broker starts, and warns that Kafka would refuse the value.
  */
 #include <stdio.h>
 #include <string.h>
@@ -203,8 +202,8 @@ static void rule_check_controllers(const struct broker_config *config, struct co
     text_list_done(&entries);
 }
 
-/* Refuses values with ${PROVIDER:...}, unless the key has no effect. Kafka replaces this text by a
- * value from the provider, but this broker would use the text itself. */
+/* Refuses values with ${PROVIDER:...}, unless the key has no effect. Kafka replaces the placeholder
+ * by a value from the provider, but this broker would use it literally. */
 static void rule_check_providers(const struct broker_config *config, struct config_report *report)
 {
     size_t count;

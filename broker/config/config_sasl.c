@@ -8,8 +8,8 @@
  *     listener.name.NAME.KEY              not for sasl.jaas.config
  *     KEY                                 not for sasl.jaas.config
  *
- * Mechanisms that are not implemented are refused, and not left out: a client that needs one would
- * get an error that does not name the reason.
+ * A mechanism that is not implemented is a configuration error. If it were skipped instead, its
+ * clients would get an error that does not name the reason.
  */
 #include <errno.h>
 #include <stdio.h>

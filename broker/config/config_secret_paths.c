@@ -1,4 +1,4 @@
-/* config_secret_paths.c - the files of a configuration that plugins must not read. */
+/* config_secret_paths.c - lists the files with secrets, which plugins are not allowed to read. */
 #include "broker/config/config_table.h"
 #include "protocol/base/mem.h"
 

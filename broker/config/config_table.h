@@ -86,8 +86,9 @@ struct login_value {
     const char *text; /* NULL: not set */
     const char *where, *key;
 };
-/* Returns the value of `key` for a mechanism of a listener. With `general`, it may also be set for
- * the whole listener or for all of them. Marks the key as one that has an effect. */
+/* Returns the value of `key` for one mechanism of a listener, and marks the key as used. If
+ * `general` is set, falls back to the value for the listener, and then to the value for all
+ * listeners. */
 struct login_value config_login_value(struct broker_config *config,
     const struct listener_config *listener, enum sasl_mechanism mechanism, const char *key,
     bool general);

@@ -124,9 +124,9 @@ static int value_check_type(
     return 0;
 }
 
-/* Replaces a negative value of log.retention.ms or log.flush.interval.ms by the only number that
- * means "no limit" for the corresponding key of topics. For these two keys Kafka accepts any
- * negative number as "no limit". */
+/* Normalizes a negative value of log.retention.ms or log.flush.interval.ms. For these two keys,
+ * Kafka takes any negative number as "no limit". The corresponding topic key accepts only one
+ * number for "no limit", so the value is replaced by that number. */
 static void value_resolve_negative(const struct config_key *key, char **text)
 {
     const char *off = NULL;

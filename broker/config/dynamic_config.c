@@ -38,7 +38,7 @@ struct dynamic_config {
     /* Values set at run time, in the order of config_keys: [0] for this broker, [1] for all
      * brokers. */
     char **texts[LEVELS];
-    struct named_values named[LEVELS]; /* the same by name, including listener keys */
+    struct named_values named[LEVELS]; /* the same values by name, including listener keys */
     uint64_t version;
     int32_t log_level; /* set by dynamic_config_set_log_level; -1: not set */
 };

@@ -3,10 +3,10 @@
  * IncrementalAlterConfigs): for this broker, for all brokers, for groups and for client metrics.
  * The values of a topic are stored with the topic.
  *
- * The values are persisted in the store (STORE_CONFIG). For a key of the broker, the first of these
- * values that is set is in force: the one for this broker, the one for all brokers, the one from
- * the start of the process, the default. broker->config points to the result, so a change takes
- * effect the next time that code reads the value from there.
+ * The values are persisted in the store (STORE_CONFIG). For a broker key, the order of precedence
+ * is: the value for this broker, the value for all brokers, the value from the start of the
+ * process, the default. broker->config holds the resulting values, so a change takes effect the
+ * next time that code reads broker->config.
  *
  *   key    resource type u8, name
  *   value  format u8 = 1 | count u32, for each: name len u16, value len u32, name, value
@@ -44,18 +44,18 @@ struct config_entries {
     size_t count, capacity;
 };
 
-/* Apply the stored values to a copy of **in_force, and let *in_force point to the copy until
- * dynamic_config_destroy. Storage, platform and the original configuration must outlive the
- * result. */
+/* Copy the configuration **in_force, and apply the stored values to the copy. *in_force then points
+ * to the copy until dynamic_config_destroy. The storage, the platform and the original
+ * configuration must outlive the result. */
 struct dynamic_config *dynamic_config_create(
     struct storage *storage, struct platform *platform, const struct broker_config **in_force);
 void dynamic_config_destroy(struct dynamic_config *config);
 /* Return the key that a name sets at run time: a key of the broker, or ssl.* of one listener
  * (listener.name.NAME.ssl.KEY). Returns NULL for other names. */
 const struct config_key *dynamic_config_key_of(struct bytes name);
-/* Set *ret to the configuration that would result if `list` were the values of this broker, or of
- * all brokers. Only broker_config_listener_value sees these values. Free ret->extras with
- * mem_free. */
+/* Preview a change: set *ret to the configuration with `list` as the values of this broker, or of
+ * all brokers if `all_brokers` is set. The new values are visible only through
+ * broker_config_listener_value. Free ret->extras with mem_free. */
 void dynamic_config_preview(const struct dynamic_config *config, bool all_brokers,
     const struct config_entries *list, struct broker_config *ret);
 /* Return a number that grows with each change of the broker's values at run time. */
@@ -94,15 +94,14 @@ bool dynamic_config_next(struct cursor *cursor, struct bytes *name, struct bytes
  * NUL-terminated, and is valid until the next log_commit. */
 struct bytes dynamic_config_find(
     const struct dynamic_config *config, int8_t type, struct bytes name, const char *key_name);
-/* Add the new configuration of a resource to the write batch. It replaces the stored one; an empty
- * list deletes the stored one. */
+/* Add the new configuration of a resource to the write batch, replacing the stored configuration.
+ * An empty list deletes it. */
 void dynamic_config_put(
     struct write_batch *writes, int8_t type, struct bytes name, const struct config_entries *list);
 /* Return whether the resource may have a configuration: it already has one, or fewer than
  * DYNAMIC_CONFIG_RESOURCES_MAX resources of its type have one. */
 bool dynamic_config_room(const struct dynamic_config *config, int8_t type, struct bytes name);
-/* Apply the stored values of the broker again. Call it after the commit of a write batch that
- * changes them. */
+/* Reload the broker's stored values. Call this after committing a write batch that changes them. */
 void dynamic_config_changed(struct dynamic_config *config);
 /* Call `each` for the resources of a type that have a configuration, in the order of their names,
  * until `each` returns false. `each` must not call log_commit. */

@@ -109,7 +109,7 @@ static int read_options(struct reader *reader, struct jaas *jaas)
             return 0;
         if (skip(reader, ";")) {
             skip_space(reader);
-            return at_end(reader) ? 0 : -EINVAL; /* Kafka's clients accept only one module, too */
+            return at_end(reader) ? 0 : -EINVAL; /* like Kafka, accept only one module */
         }
         if (!read_word(reader))
             return -EINVAL;

@@ -42,7 +42,7 @@ static size_t number_len(struct bytes text, bool *is_real)
     return len;
 }
 
-/* Copy a JSON text with its reals as strings. Returns whether an original string has a NUL. */
+/* Copy a JSON text, and turn its reals into strings. Returns whether a string already had a NUL. */
 static bool quote_reals(struct out *out, struct bytes text, bool integers_too)
 {
     bool has_nul = false;
@@ -78,8 +78,8 @@ static json_t *real_of(const json_t *json)
     return json_real(c_strtod(json_string_value(json) + 1, NULL));
 }
 
-/* Replace the strings of quote_reals in an array or an object. Returns false if a number is too
- * large. jansson has limited the depth. */
+/* Convert the strings that quote_reals made back to numbers. Returns false if a number is too
+ * large. The recursion is bounded, because jansson limits the nesting depth. */
 static bool restore_reals(json_t *json)
 {
     bool good = true;
@@ -138,7 +138,7 @@ static void write_object(struct out *out, const json_t *json)
 
 void json_text_write(struct out *out, const json_t *json)
 {
-    CHECK(json); /* otherwise memory has run out */
+    CHECK(json); /* NULL means that memory has run out */
     switch (json_typeof(json)) {
     case JSON_OBJECT: write_object(out, json); return;
     case JSON_ARRAY: write_array(out, json); return;

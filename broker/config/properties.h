@@ -29,9 +29,9 @@ struct properties {
 
 void properties_init(struct properties *properties, struct bytes text);
 void properties_done(struct properties *properties);
-/* Reads the next key and value, which are valid until the next call. Returns -ENOENT at the end;
- * -EBADMSG if line `line` has an invalid \u escape or a NUL (the next call continues after it);
- * -EILSEQ, once, if the text is invalid UTF-16. */
+/* Reads the next key and value, which are valid until the next call. Returns -ENOENT at the end.
+ * Returns -EBADMSG if line number `line` has an invalid \u escape or a NUL; the next call continues
+ * after that line. Returns -EILSEQ once if the text is invalid UTF-16. */
 int properties_next(struct properties *properties) MUST_CHECK;
 
 /* Appends a value with the escapes that a properties file needs. */

@@ -189,8 +189,8 @@ int resource_value_check(const struct broker_config *config, const struct config
     return 0;
 }
 
-/* Returns the number that is in force for a group's key: the one in `texts`, which the group sets,
- * or the default. */
+/* Returns the number in force for a group's key: the group's value in `texts` if there is one,
+ * otherwise the default. */
 static int64_t resource_effective_number(
     const struct broker_config *config, const char *const *texts, const char *name)
 {
