@@ -31,7 +31,7 @@ struct client {
     struct control_request request;
     char *path;
     json_t *json;
-    uid_t user; /* of the process that has connected */
+    uid_t user; /* user id of the connected process */
 };
 
 /* ---- response ---- */
@@ -160,7 +160,7 @@ static int control_listen(struct control *control)
     if (unlink(control->path) && errno != ENOENT)
         return -errno;
     int status = uv_pipe_bind(&control->http.socket.pipe, control->path);
-    /* Clients can connect only later. The umask belongs to the whole process. */
+    /* Clients can't connect before listen. umask is not used: it affects the whole process. */
     if (!status && chmod(control->path, 0600))
         status = -errno;
     return status ? status : http_server_listen(&control->http);

@@ -21,7 +21,7 @@ enum {
 
 struct sql_service;
 
-/* Waits until nothing is left to do at the present time. */
+/* A callback that runs when the broker is idle, with no work due at the current time. */
 struct quiet_waiter {
     struct list link;
     void (*quiet)(struct quiet_waiter *waiter);
@@ -30,14 +30,14 @@ struct quiet_waiter {
 /* What the control API needs of the server that runs it. */
 struct control_options {
     struct broker *broker;
-    const struct broker_config *config; /* as it was at the start */
+    const struct broker_config *config; /* the configuration at the start */
     struct metrics_source source;
     struct sql_service *sql;
     uv_loop_t *loop;
     void *context; /* for the functions below */
-    /* Let time pass, and then call the waiter. NULL without clock=manual. */
+    /* Advance the clock by `ms`, and then call the waiter. NULL without clock=manual. */
     void (*pass)(void *context, int64_t ms, struct quiet_waiter *waiter);
-    /* End the server as by kill -9 or, with `power`, by a power cut. */
+    /* End the server abruptly. This simulates kill -9, or a power cut if `power` is set. */
     void (*end)(void *context, bool power);
 };
 
@@ -65,9 +65,9 @@ struct control_request {
     const char *method, *path; /* such as "GET" and "/v1/status"; %XX is decoded */
     const char *query;         /* the text after '?' in the URL, or empty */
     const json_t *body;        /* NULL if the request has no body */
-    bool logged;               /* set by control_handle: a success belongs in the audit log */
-    /* Set by the handler, if the work ends early when the client disconnects. It must still
-     * respond, in this function or later. */
+    bool logged;               /* set by control_handle: write a success to the audit log */
+    /* The handler may set this callback to end its work early when the client disconnects. The
+     * handler must still respond, in the callback or later. */
     void (*gone)(struct control_request *request);
     void *context; /* for `gone` */
     /* Send a response: an HTTP status and JSON as text. Takes over the memory of `body`. */
@@ -78,7 +78,7 @@ struct control_request {
 void control_handle(struct control *control, struct control_request *request);
 /* Send a response. Takes over the reference to `response`. */
 void control_respond(struct control_request *request, int status, json_t *response);
-/* Return a text as JSON, and NULL as null. If it is not UTF-8, '?' replaces the wrong bytes. */
+/* Convert a text to a JSON string, and NULL to null. Invalid UTF-8 bytes become '?'. */
 json_t *control_text(const char *text);
 /* Send the response {"error": text}. The text is formatted as by printf. */
 void control_refuse(struct control_request *request, int status, const char *format, ...)

@@ -71,8 +71,8 @@ static struct bytes member_text(const json_t *rule, const char *key)
                                  : bytes_of(NULL, 0);
 }
 
-/* Find the value of a member by its name. Returns `absent` if there is no such member, and 0 if its
- * name is unknown. */
+/* Return find() of the text of the member `key`. Returns `absent` if the member is missing, and 0
+ * if its value is not a known name. */
 static int member_value(const json_t *rule, const char *key, int (*find)(const char *), int absent)
 {
     const json_t *value = json_object_get(rule, key);
@@ -81,8 +81,7 @@ static int member_value(const json_t *rule, const char *key, int (*find)(const c
     return json_is_string(value) ? find(json_string_value(value)) : 0;
 }
 
-/* Return whether the value is an object with at least one member, and all of its members are texts
- * that belong to a rule. */
+/* Return whether `value` is a non-empty object whose members are all string fields of a rule. */
 static bool is_rule(const json_t *value)
 {
     static const char *const keys[] = { "type", "pattern", "name", "principal", "host", "operation",
@@ -135,7 +134,7 @@ static bool remove_rule(void *context, const struct access_rule *rule)
     return add_rule(call->changed, rule);
 }
 
-/* Remove the rules that have all members of `value`. */
+/* Remove the rules that match all members of `value`. */
 static const char *call_remove(struct acl_call *call, const json_t *value)
 {
     struct access_filter filter = {

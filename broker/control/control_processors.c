@@ -51,8 +51,8 @@ static json_t *integer_or_null(int64_t value, int64_t unknown)
     return value == unknown ? json_null() : json_integer(value);
 }
 
-/* Return the settings of a processor without passwords: those in URLs, and the values of keys whose
- * names have "password" or "secret". */
+/* Return the settings of a processor with passwords hidden. This hides passwords in URLs, and the
+ * values of keys whose names contain "password" or "secret". */
 static json_t *config_as_json(const struct processors_info *info)
 {
     json_t *object = json_object();
@@ -125,7 +125,7 @@ static int http_status(int status)
     }
 }
 
-/* Respond to a request for the processor `name`, whose result is 0 or -errno with a text. */
+/* Respond to a request for the processor `name`. `status` is 0, or -errno described by `error`. */
 static void respond(
     struct control_request *request, const char *name, int status, const char *error)
 {

@@ -29,7 +29,7 @@ static void free_call(struct query_call *call)
 
 /* ---- the response ---------------------------------------------------------------------------- */
 
-/* Return the position as a text, which the client returns to get the next rows. */
+/* Return the position as a text. The client sends it back to get the next rows. */
 static json_t *position_as_json(const struct query_position *position)
 {
     char text[POSITION_SIZE];

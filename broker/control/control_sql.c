@@ -21,7 +21,7 @@ static void respond(struct sql_call *call, int status, struct out *body)
     request->send(request, status, body);
 }
 
-/* The client has disconnected, so its query ends. */
+/* End the query of a client that has disconnected. */
 static void client_gone(struct control_request *request)
 {
     struct sql_request *sql = request->context;

@@ -37,7 +37,7 @@ void control_time(struct control *control, struct control_request *request, cons
     options->pass(options->context, json_integer_value(ms), &call->waiter);
 }
 
-/* Return the fault with this name; or 1. */
+/* Convert the name of a disk fault to 0 or -errno. Returns 1 for an unknown name. */
 static int disk_fault(const char *name)
 {
     return strcmp(name, "full") == 0     ? -ENOSPC
@@ -46,7 +46,7 @@ static int disk_fault(const char *name)
                                          : 1;
 }
 
-/* Handle {"api", "lose", "times"}. */
+/* Make the broker drop Kafka requests or responses. The body has "api", "lose" and "times". */
 static void lose_requests(struct control *control, struct control_request *request)
 {
     const char *api = json_string_value(json_object_get(request->body, "api"));

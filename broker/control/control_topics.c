@@ -9,7 +9,7 @@
 struct topic_call {
     struct control_request *request;
     char *name;
-    int status; /* of the response */
+    int status; /* HTTP status of the response */
 };
 
 static void changed(void *context)

@@ -45,7 +45,7 @@ struct user_call {
     struct write_batch writes;
     struct control_request *request;
     char *name;
-    int status; /* of the response */
+    int status; /* HTTP status of the response */
 };
 
 static void call_free(struct user_call *call)

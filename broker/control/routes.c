@@ -10,7 +10,7 @@
 enum route_flag {
     UNLOGGED = 1,         /* gets no line in the audit log; a GET never does */
     EMPTY_NAME = 2,       /* the pattern also matches if the name is empty */
-    NEEDS_AUTHORIZER = 4, /* without one, each method gets status 409 */
+    NEEDS_AUTHORIZER = 4, /* without an authorizer, every method gets status 409 */
 };
 
 struct route {
@@ -19,8 +19,8 @@ struct route {
     route_handler *handle;
     unsigned flags;
     /* For the manual. A member with ? may be missing. */
-    const char *body;     /* its members */
-    const char *response; /* the status of a success, and the members */
+    const char *body;     /* the members of the request body */
+    const char *response; /* the status and the members of a successful response */
     const char *help;
 };
 
@@ -95,8 +95,9 @@ static struct bytes match(const struct route *route, const char *path)
     return fits ? bytes_of(path + before, name_len) : bytes_of(NULL, 0);
 }
 
-/* Find the pattern that matches with the shortest name, so that the order of the table does not
- * matter. Returns its route for the request's method, else one for another method; or NULL. */
+/* Return the route for a request, or NULL if no pattern matches its path. The pattern with the
+ * shortest NAME part wins, so the order of the table does not matter. If that pattern has no route
+ * for the request's method, return its route for another method. */
 static const struct route *find_route(const struct control_request *request, struct bytes *ret_name)
 {
     const struct route *found = NULL;
@@ -112,15 +113,15 @@ static const struct route *find_route(const struct control_request *request, str
     return found;
 }
 
-/* Optional members whose handlers would take a value of another type as a missing one. */
+/* Optional members whose type is checked here. Their handlers would ignore a wrong type. */
 static const struct {
-    const char *member; /* as route.body has it */
+    const char *member; /* spelled as in route.body */
     bool boolean;       /* otherwise it is a whole number */
 } typed_members[] = { { "replace?", true }, { "trusted?", true }, { "until_end?", true },
     { "no_state?", true }, { "text?", true }, { "rows?", false }, { "memory?", false },
     { "timeout_ms?", false } };
 
-/* Refuse a request if such a member has the wrong type. Returns whether it did. */
+/* Refuse the request and return true if one of `typed_members` has the wrong type. */
 static bool refuse_types(const struct route *route, struct control_request *request)
 {
     for (size_t i = 0; i < ARRAY_COUNT(typed_members); i++) {

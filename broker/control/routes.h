@@ -1,8 +1,9 @@
 /*
- * routes.h - the handlers of the control API. routes.c has the table that leads to them.
+ * routes.h - the handlers of the control API. The routing table is in routes.c.
  *
- * A handler responds exactly once, immediately or later. `name` is the part of the
- * path that NAME or ID stands for in the route, else empty. It is valid until the handler returns.
+ * A handler responds exactly once, immediately or later. `name` is the part of the path that
+ * matches NAME or ID in the route's pattern. It is empty for other routes, and valid until the
+ * handler returns.
  */
 #ifndef BROKER_CONTROL_ROUTES_H
 #define BROKER_CONTROL_ROUTES_H
