@@ -28,7 +28,7 @@ static void responded(struct control_request *request, int status, struct out *b
         json_decref(response);
     } else {
         call->answer = mem_strndup((const char *)body->data, body->len);
-        mem_keep(call->answer); /* it belongs to the program */
+        mem_keep(call->answer); /* the program now owns the answer */
     }
     out_done(body);
     json_decref(call->json);

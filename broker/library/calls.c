@@ -127,7 +127,7 @@ void library_wake(const millrace_broker *broker)
 {
     const uint64_t one = 1;
     int error = errno;
-    (void)!write(broker->wake_fd, &one, sizeof(one)); /* can fail only if already readable */
+    (void)!write(broker->wake_fd, &one, sizeof(one)); /* fails only if a wake-up is pending */
     errno = error;
 }
 

@@ -152,7 +152,7 @@ static int read_options(const millrace_options *given, millrace_options *ret, mi
     return 0;
 }
 
-/* Copy the list, but not the modules. It is kept because processors can be reloaded at any time. */
+/* Copy the array of pointers, not the modules. A processor may be reloaded from it at any time. */
 static const mr_module **copy_modules(const mr_module *const *modules)
 {
     size_t count = 0;

@@ -34,13 +34,14 @@ enum library_state {
 struct call {
     struct list link;
     struct list waiting; /* in broker->waiting */
-    /* On the loop's thread: start the call. It ends with library_finish, at once or later. */
+    /* Start the call; runs on the loop's thread. library_finish ends the call, at once or later. */
     void (*run)(struct call *call);
-    /* On the loop's thread, after `run`: stop waiting. Either finish the call with `code`, or let
-     * it continue if it can't be undone. NULL: the call always finishes at once. */
+    /* Stop waiting; runs on the loop's thread, after `run`. It must finish the call with `code`,
+     * unless the work can't be undone: then the call continues. NULL if `run` always finishes the
+     * call at once. */
     void (*give_up)(struct call *call, int code);
     millrace_broker *broker;
-    millrace_error *error; /* the caller's; may be NULL */
+    millrace_error *error; /* the caller's error struct; may be NULL */
     int result;
     /* protected by broker->lock */
     pthread_cond_t finished;
@@ -71,7 +72,7 @@ struct millrace_broker {
     pthread_mutex_t lock;
     pthread_cond_t changed; /* `state` has changed */
     enum library_state state;
-    struct workers *workers; /* run the program's own processors; NULL: it has none */
+    struct workers *workers; /* threads for the program's processors; NULL if it has none */
     millrace_error failure;  /* why the start or the running broker has failed */
     struct list calls;       /* struct call: not started yet */
     struct list waiting;     /* struct call: all calls whose callers wait */
@@ -98,7 +99,7 @@ void library_wake(const millrace_broker *broker);
 /* Run a call on the loop's thread. Returns its result, MILLRACE_ETIME on a timeout, or an error if
  * the broker is not running. `timeout_ms` -1: no timeout. */
 int library_call(millrace_broker *broker, struct call *call, int64_t timeout_ms);
-/* On the loop's thread: end a call. */
+/* End a call and pass `result` to its caller. Call this only on the loop's thread. */
 void library_finish(struct call *call, int result);
 /* Fill the caller's error, if there is one, and return `code`. */
 int library_error(millrace_error *error, int code, const char *format, ...) PRINTF_LIKE(3, 4);
@@ -110,11 +111,11 @@ int library_refused(millrace_error *error, int16_t kafka, const char *format, ..
     PRINTF_LIKE(3, 4);
 /* If locked memory is limited, append a hint that this may be the cause of the error. */
 void library_name_locked_memory(millrace_error *error);
-/* Return whether this thread belongs to the broker, and so must not wait for it. */
+/* Return whether the current thread is one of the broker's. Such a thread can't wait for a call. */
 bool library_is_callback(millrace_broker *broker);
-/* On the loop's thread: start the queued calls; end those that have timed out; end all calls
- * because the broker stops. A call whose records are already in the log continues until they are
- * durable. */
+/* These run on the loop's thread. calls_start starts the queued calls. calls_expire ends the calls
+ * that have timed out. calls_end ends all calls, because the broker stops. A call whose records are
+ * already in the log continues until they are durable. */
 void calls_start(millrace_broker *broker);
 void calls_expire(millrace_broker *broker);
 void calls_end(millrace_broker *broker, int code);
@@ -150,8 +151,8 @@ bool modules_are_loaded(millrace_broker *broker);
 
 /* ---- topics.c: on the loop's thread ---- */
 
-/* Return the topic, creating it if it is missing and automatic creation is on. Returns NULL with an
- * error; *ret_retry is then set if the write-ahead log is full. */
+/* Return the topic. Create it if it is missing and automatic creation is on. On failure, fills
+ * `error` and returns NULL. *ret_retry is then set if the cause is a full write-ahead log. */
 const struct topic *library_topic(
     millrace_broker *broker, const char *name, millrace_error *error, bool *ret_retry);
 

@@ -32,8 +32,7 @@ struct log_queue {
 int log_queue_init(struct log_queue *queue, void (*log)(void *context, int level, const char *line),
     void *context) MUST_CHECK;
 void log_queue_add(struct log_queue *queue, int level, const char *text);
-/* Add a line without allocating memory. Works once. Cuts the text after
- * LOG_FAILURE_MAX bytes. */
+/* Add a line without allocating memory. Only one call works. Truncates at LOG_FAILURE_MAX bytes. */
 void log_queue_add_failure(struct log_queue *queue, int level, const char *text);
 /* Flush the queued lines, and end the thread. */
 void log_queue_done(struct log_queue *queue);

@@ -26,7 +26,7 @@ static void begin_stop(millrace_broker *broker)
 {
     if (broker->server.stopping)
         return;
-    readers_detach(broker); /* first: after the state change the program may free its readers */
+    readers_detach(broker); /* before the state changes and the program may free them */
     set_state(broker, broker->server.failed ? LIBRARY_FAILING : LIBRARY_STOPPING);
     server_stop(&broker->server);
     calls_end(broker, broker->server.failed ? MILLRACE_EFAILED : MILLRACE_ECLOSED);
@@ -109,7 +109,7 @@ static void set_workers(millrace_broker *broker, struct workers *workers)
 static void on_closed(void *context)
 {
     millrace_broker *broker = context;
-    set_workers(broker, NULL); /* the server frees them next */
+    set_workers(broker, NULL); /* the server is about to free the workers */
     if (broker->wake_poll.data)
         uv_close((uv_handle_t *)&broker->wake_poll, NULL);
 }

@@ -2,9 +2,9 @@
  * reader.h - reads topics for the program.
  *
  * A reader has a struct part per partition. The loop's thread reads record batches into chunks, and
- * the thread that calls millrace_read decodes them (task/input_reader.h). The two never use a
- * reader at the same time: the loop's thread touches the chunks only during a call. What arrives
- * between two calls waits in part.arrived.
+ * the thread that calls millrace_read decodes them (task/input_reader.h). The two threads never use
+ * a reader at the same time: the loop's thread touches the chunks only during a call. Data that
+ * arrives between two calls waits in part.arrived.
  *
  * The records that millrace_read returns lie in the chunks, or in memory of the reader if they were
  * compressed. The next call releases them.
@@ -18,7 +18,7 @@
 
 struct part {
     millrace_reader *reader;
-    struct log *log; /* NULL: it was deleted, or the broker has stopped */
+    struct log *log; /* NULL if the log was deleted or the broker has stopped */
     struct uuid topic;
     uint16_t input; /* index in reader->topics */
     int32_t partition;

@@ -14,8 +14,8 @@ static int64_t part_end(const struct part *part)
     return part->reader->uncommitted ? part->log->high_watermark : part->log->last_stable_offset;
 }
 
-/* Drop a chunk whose first records were deleted after its read began, because the list of their
- * aborted transactions is deleted too. */
+/* Drop the chunk that has arrived if its first records were deleted during the read. It is then no
+ * longer known which of its transactions were aborted. */
 static void drop_deleted(struct part *part)
 {
     if (!part->arrived || (part->log && part->next >= part->log->start_offset))
@@ -193,7 +193,7 @@ void reader_add_parts(millrace_reader *reader)
     }
 }
 
-/* Return whether reader_add_parts would add a part. Checking each topic's last one is enough. */
+/* Return whether the reader lacks a partition. It suffices to check each topic's last partition. */
 static bool lacks_parts(const millrace_reader *reader)
 {
     const struct storage *storage = reader->broker->server.broker->storage;
@@ -216,7 +216,7 @@ void library_wake_readers(millrace_broker *broker)
         if (reader->waiting) {
             reader_add_parts(reader);
             reader_fill(reader);
-        } else if (lacks_parts(reader)) { /* the parts belong to the program until its next call */
+        } else if (lacks_parts(reader)) { /* wake the program; only its call may add parts */
             (void)eventfd_write(reader->fd, 1);
         }
     }

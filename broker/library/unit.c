@@ -16,7 +16,7 @@
 #include "protocol/kafka/record.h"
 #include "storage/write/error_text.h"
 
-/* Records of a unit for one partition: as many as fit into a record batch. */
+/* One record batch of a unit. It holds records for a single partition. */
 struct part {
     struct log *log;
     struct batch_builder builder;
@@ -30,7 +30,8 @@ struct unit_call {
     struct storage_waiter durable; /* an empty unit waits here for the earlier ones */
 };
 
-/* The memory that storage uses until the write batch is done; outlives a MILLRACE_EARLY call. */
+/* The memory that storage uses until the write batch is done. With MILLRACE_EARLY, it outlives the
+ * call. */
 struct unit_batch {
     struct write_batch writes;
     struct unit_call *call; /* NULL: no call waits for the write batch */
@@ -110,8 +111,8 @@ static struct part *add_part(
     return part;
 }
 
-/* Return the part to which to add the record: the partition's last one, or a new one if its record
- * batch would exceed max.message.bytes. */
+/* Return the part to add the record to. This is the partition's last part, unless its record batch
+ * would exceed max.message.bytes. In that case a new part is added. */
 static struct part *find_part(
     struct encoding *encoding, size_t index, int32_t partition, const struct record_view *record)
 {
