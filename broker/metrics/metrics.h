@@ -26,9 +26,9 @@ struct listeners;
 enum {
     METRICS_TOPICS_MAX = 1000,
     METRICS_PARTITIONS_MAX = 2000,
-    METRICS_OFFSETS_MAX = 2000,       /* committed offsets with samples of their own */
-    METRICS_OFFSETS_READ_MAX = 20000, /* committed offsets in the sums of groups */
-    METRICS_THROTTLED_MAX = 1000,     /* clients that were throttled */
+    METRICS_OFFSETS_MAX = 2000,       /* limit of committed offsets that are listed singly */
+    METRICS_OFFSETS_READ_MAX = 20000, /* limit of committed offsets in the per-group sums */
+    METRICS_THROTTLED_MAX = 1000,     /* limit of throttled clients that are listed */
     METRICS_LABELS_MAX = 4,
 };
 #define METRICS_OTHERS "(others)"
@@ -98,7 +98,7 @@ enum metric_id {
 
     METRIC_COUNT,
 };
-/* Return the row of the table. */
+/* Return the definition of a metric from metrics_table.c. */
 const struct metric *metric_find(enum metric_id id);
 
 /* What the metrics describe. */

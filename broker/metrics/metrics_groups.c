@@ -62,7 +62,7 @@ static void collect_offsets(
     }
 }
 
-/* The rows are sorted by group and topic. */
+/* Add the total lag of each group and topic. The rows must be sorted by group and topic. */
 static void collect_sums(struct collection *collection, const struct offset_rows *list)
 {
     int64_t sum = 0;

@@ -22,8 +22,8 @@ struct metrics_listener {
     struct http_server http;
 };
 
-/* Listen at `address`, the value of metrics.listener, unless it is NULL. If this fails, logs an
- * error, and the broker runs without. */
+/* Listen at `address`, the value of metrics.listener. Does nothing if it is NULL. If listening
+ * fails, logs an error, and the broker runs without the metrics endpoint. */
 void metrics_listener_open(struct metrics_listener *listener, const struct metrics_source *source,
     const char *address, struct platform *platform, uv_loop_t *loop);
 /* Stop listening and close all connections. The event loop frees their memory later. */

@@ -4,10 +4,10 @@
 #include "processors/engine/processors.h"
 #include "protocol/base/mem.h"
 
-/* The counters of a processor. processors_each returns them only until its next call. */
+/* A copy of a processor's counters. The data from processors_each is valid only temporarily. */
 struct processor_row {
     char *name;
-    const char *state; /* a literal */
+    const char *state; /* a string literal */
     int64_t lag;       /* -1: unknown */
     uint64_t records, emitted, late, dropped, dead, deaths;
 };
@@ -47,7 +47,7 @@ static void collect_column(struct collection *collection, enum metric_id id,
     }
 }
 
-/* Add the counters that the processor has itself. */
+/* Add the custom counters that the processor defines. */
 static bool add_counters(void *context, const struct processors_info *info)
 {
     for (size_t i = 0; i < info->metric_count; i++)

@@ -8,7 +8,7 @@
 
 /* Values of one topic, or the sums of all topics that are not listed. */
 struct topic_row {
-    const struct topic *topic; /* NULL: the others */
+    const struct topic *topic; /* NULL in the row that sums the unlisted topics */
     int64_t records_in, bytes_in, bytes_out, partitions;
 };
 
@@ -25,7 +25,7 @@ static void count_traffic(struct topic_row *row, const struct topic_traffic *tra
     row->bytes_out += sign * (int64_t)traffic->bytes_out;
 }
 
-/* Subtract the virtual topics after the last one that is listed. */
+/* Remove from the sums the virtual topics whose names sort after `last`, the last listed one. */
 static void subtract_virtual(const struct storage *storage, const char *last,
     struct topic_rows *list, struct topic_row *others)
 {
@@ -39,8 +39,9 @@ static void subtract_virtual(const struct storage *storage, const char *last,
     }
 }
 
-/* List the first topics. The sums of the others are what remains of the totals, because a walk over
- * all topics could take long. So the sums also have the traffic of some deleted topics. */
+/* Collect a row for each of the first topics. The row for all remaining topics is the broker's
+ * totals minus the listed rows, because a walk over all topics could take long. So that row also
+ * includes the traffic of some deleted topics. */
 static struct topic_rows list_topics(const struct broker *broker)
 {
     const struct storage *storage = broker->storage;
