@@ -15,7 +15,7 @@ static void close_first(struct held_sockets *held)
     held->count--;
 }
 
-/* Close the first socket and all that have the same or an earlier time. */
+/* Close the oldest socket, and the following ones whose deadline is not later. */
 static void end_hold(struct timer *timer)
 {
     struct held_sockets *held = container_of(timer, struct held_sockets, end);

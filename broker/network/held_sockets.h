@@ -9,12 +9,12 @@
 
 #include "storage/platform/timers.h"
 
-/* When there are more, the oldest one is closed early. */
+/* When more sockets are held, the oldest one is closed early. */
 enum { HELD_SOCKETS_MAX = 256 };
 
 struct held_sockets {
     struct timers *timers;
-    struct timer end; /* closes the first sockets */
+    struct timer end; /* fires when the oldest socket must be closed */
     struct held_socket {
         int fd;
         int64_t until_ns;
@@ -23,7 +23,7 @@ struct held_sockets {
 };
 
 void held_sockets_init(struct held_sockets *held, struct timers *timers);
-/* Close the socket at this time of the monotonic clock. Takes over `fd`. */
+/* Hold a socket until `until_ns` on the monotonic clock, and then close it. Takes over `fd`. */
 void held_sockets_add(struct held_sockets *held, int fd, int64_t until_ns);
 /* Close all sockets now. */
 void held_sockets_close(struct held_sockets *held);

@@ -126,12 +126,12 @@ static void client_parse(struct http_connection *client, struct bytes data)
 static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
 {
     char *memory = mem_try_alloc(READ_SIZE);
-    *buf = uv_buf_init(memory, memory ? READ_SIZE : 0); /* on_read gets an error */
+    *buf = uv_buf_init(memory, memory ? READ_SIZE : 0); /* without memory, on_read gets an error */
 }
 
 struct input {
     struct http_connection *client;
-    ssize_t len; /* or an error */
+    ssize_t len; /* bytes read, or a negative error */
     char *data;
 };
 

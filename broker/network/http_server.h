@@ -1,9 +1,9 @@
 /*
  * http_server.h - HTTP/1.1 connections on the event loop, for control.h and metrics_listener.h.
  *
- * Each connection has one request. If it is too large, it gets status 413; if it is malformed, 400.
- * A client that needs more than `timeout_ms` to send the request is disconnected, and so is one
- * that needs more to read the response.
+ * Each connection has one request. A request that is too large gets status 413, and a malformed one
+ * gets 400. A client is disconnected if it needs more than `timeout_ms` to send the request or to
+ * read the response.
  */
 #ifndef BROKER_NETWORK_HTTP_SERVER_H
 #define BROKER_NETWORK_HTTP_SERVER_H
@@ -36,18 +36,18 @@ struct http_connection {
 };
 
 struct http_service {
-    size_t client_size; /* of a struct that begins with struct http_connection */
+    size_t client_size; /* size of the service's struct, which begins with http_connection */
     size_t clients_max, request_max, body_max;
     int64_t timeout_ms;
-    /* Handle client->request, which is complete. Calls http_server_respond exactly
-     * once, immediately or later, also if the client has disconnected. */
+    /* Handle client->request, which is complete. It must call http_server_respond exactly once,
+     * immediately or later, even if the client has disconnected. */
     void (*handle)(struct http_connection *client);
-    /* The client has disconnected, and its response is not wanted any more. `handle` still calls
+    /* Is called when the client disconnects before the response. The service must still call
      * http_server_respond. May be NULL. */
     void (*gone)(struct http_connection *client);
     /* Send a response with an error message. */
     void (*refuse)(struct http_connection *client, int status, const char *text);
-    /* Free the members after struct http_connection. May be NULL. */
+    /* Free the members that the service's struct adds to struct http_connection. May be NULL. */
     void (*done)(struct http_connection *client);
 };
 

@@ -90,7 +90,7 @@ static struct address_count *address_count_get(
     return count;
 }
 
-/* Free `count` if its address has no connections any more. */
+/* Free `count` if its address has no connections left. */
 static void address_count_put(struct listeners *listeners, struct address_count *count)
 {
     struct address_count **at = &listeners->addresses[address_bucket(&count->address)];
@@ -217,7 +217,7 @@ static const char *listener_limit_reached(
     return NULL;
 }
 
-/* Hold the connection if its address is over its quota of new connections, and return true. */
+/* If the peer is over its quota of new connections, hold the socket and return true. */
 static bool hold_connection(
     struct listeners *listeners, int fd, const struct sockaddr_storage *peer)
 {
@@ -377,7 +377,7 @@ static int listener_bind(struct listener *listener)
     struct addrinfo hints = { .ai_socktype = SOCK_STREAM, .ai_flags = AI_PASSIVE }, *infos = NULL;
     bool dual = !*config->host || strcmp(config->host, "::") == 0;
     const char *host = dual ? "::" : config->host;
-    /* A failed allocation does not return, so it must come before libc allocates `infos`. */
+    /* Allocate before getaddrinfo: a failed allocation does not return, and would leak `infos`. */
     listener->ports = mem_zalloc(PORTS_MAX, sizeof(*listener->ports));
     int failed = getaddrinfo(host, NULL, &hints, &infos);
     if (failed) {

@@ -23,7 +23,7 @@
 #include "broker/request/connection.h"
 #include "storage/segment/file_range.h"
 
-/* The most steps of TLS handshakes on the thread pool; the storage uses its other threads. */
+/* Limit of TLS handshake steps on the thread pool. The other threads stay free for the storage. */
 enum { HANDSHAKES_MAX = 2 };
 
 struct tls_context;

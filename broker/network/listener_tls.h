@@ -8,9 +8,9 @@
 /* Load the certificates of all TLS listeners. Returns 0, or -EINVAL after an error, which is
  * logged. */
 int listeners_load_tls(struct listeners *listeners);
-/* Load the certificates again if a value of the broker was set at run time since the last call. New
- * connections get the new certificate. After an error, which is logged, a listener keeps the one it
- * has. */
+/* Reload the certificates if a broker setting has changed since the last call. New connections get
+ * the new certificate. If loading fails, the error is logged and the listener keeps its old
+ * certificate. */
 void listeners_reload_tls(struct listeners *listeners);
 
 #endif

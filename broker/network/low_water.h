@@ -5,8 +5,8 @@
  * record for each message. Without a low-water mark (SO_RCVLOWAT), each of them can wake the event
  * loop. The mark is never above the bytes that the client must still send, so it delays no request.
  *
- * All marks are removed after LOW_WATER_MS. So the limits for idle and slow clients see the bytes
- * of a slow client at most that much later.
+ * All marks are removed after LOW_WATER_MS. So the timeouts for idle and slow clients notice
+ * received bytes with at most this delay.
  */
 #ifndef BROKER_NETWORK_LOW_WATER_H
 #define BROKER_NETWORK_LOW_WATER_H
@@ -42,8 +42,8 @@ void low_waters_done(struct low_waters *all);
 void low_water_init(struct low_water *mark, int fd);
 /* Call this before the socket is closed. */
 void low_water_done(struct low_water *mark);
-/* Set the mark after each read. `missing`: the socket must receive at least this many bytes before
- * the next request is complete; 0: unknown. */
+/* Set the mark; call this after each read. `missing` is the minimum number of bytes that the next
+ * request still lacks, or 0 if that is unknown. */
 void low_water_set(struct low_waters *all, struct low_water *mark, size_t missing);
 
 #endif

@@ -93,8 +93,8 @@ static void transport_close(struct transport *transport)
 
 /* ---- send and receive ---- */
 
-/* Send the pieces that are in memory, or else the piece that is in a file. Returns the number of
- * bytes, or -errno. */
+/* Send the leading pieces that are in memory. If the only piece is in a file, use sendfile. Returns
+ * the number of bytes sent, or -errno. */
 static ssize_t socket_send_pieces(struct socket *socket, struct iovec *iov, int count)
 {
     bool ends_in_file = !iov[count - 1].iov_base;
@@ -158,8 +158,8 @@ void socket_flush(struct socket *socket)
         socket_close(socket);
 }
 
-/* Read and handle input. Returns 0, or -errno if the connection must be closed, also because the
- * client has disconnected. */
+/* Read and handle input. Returns 0, or -errno if the connection must be closed, for example because
+ * the client has disconnected. */
 static int socket_receive(struct socket *socket)
 {
     size_t total = 0;
@@ -205,13 +205,13 @@ static void handle_event(void *context)
     const struct socket_event *event = context;
     struct socket *socket = event->socket;
     int status = event->status;
-    /* With TLS, input can wait for a writable socket. */
+    /* With TLS, a writable event can also mean that reading can continue. */
     bool readable = (event->events & UV_READABLE) || socket->tls;
     if (!socket->connection)
         return;
     if (status && socket->tls && !socket_tls_is_open(socket)) {
-        /* The client has reset the connection. Before that it probably sent an alert, which says
-         * why and can still be read. libuv has stopped to poll. */
+        /* The client has reset the connection, so libuv has stopped polling. The client probably
+         * sent a TLS alert with the reason first, which can still be read. */
         socket->events = 0;
         status = 0;
     }

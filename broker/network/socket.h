@@ -26,7 +26,7 @@ struct socket {
     struct list link, dirty_link; /* in listeners->sockets and listeners->dirty */
     int fd;
     struct low_water low_water;
-    int events;             /* those for which the descriptor is polled now */
+    int events;             /* the libuv events that are currently polled */
     struct socket_tls *tls; /* NULL: a listener without TLS */
     bool paused, wants_write;
     struct endpoint endpoint; /* used if the listener has no advertised host */

@@ -6,10 +6,10 @@
  * (SSL_set_read_ahead). So recv fills listeners->tls_input with many records, from which OpenSSL
  * takes them (`input`). What is left when the connection pauses is copied to `kept`.
  *
- * Input that was received but not returned yet causes no event. So while `buffered` is set, the
- * socket is polled for writing, too: it is nearly always writable, and the event continues the
- * reading. If it is not writable, the client has to read first, or to send more, which is an event
- * as well.
+ * Input that waits in these buffers causes no readable event. So while `buffered` is set, the
+ * socket is also polled for writing. A socket is nearly always writable, and that event resumes
+ * reading. Otherwise reading resumes when the client reads or sends more, which causes an event
+ * too.
  *
  * Output: each SSL_write sends one record. TCP_CORK lets the kernel put several into one packet.
  *
@@ -36,7 +36,7 @@ enum {
     READ_BUDGET = 256 * 1024,       /* bytes read per event; then it is the next socket's turn */
     WRITE_BUDGET = 4 * 1024 * 1024, /* bytes sent per turn */
     INPUT_SIZE = 32 * 1024,         /* bytes received by one call of recv */
-    LOGIN_INPUT_SIZE = 2 * 1024,    /* the same before the login: `kept` may have as many */
+    LOGIN_INPUT_SIZE = 2 * 1024,    /* replaces INPUT_SIZE before the login; limits `kept` */
     RECORD = 16 * 1024,             /* the most bytes of one TLS record */
     IOV_COUNT = 64,
     UNFINISHED_MAX = 256,
@@ -58,14 +58,14 @@ struct socket_tls {
     int fd;
     enum stage stage;
     bool running;     /* a thread of the pool works on the handshake */
-    bool buffered;    /* OpenSSL or `input` may have bytes */
+    bool buffered;    /* OpenSSL or `input` may hold unread bytes */
     bool needs_write; /* the handshake waits until the socket is writable */
 
     bool partial;  /* OpenSSL may have a part of a record */
     bool drained;  /* the last recv has returned all that the client has sent */
     BIO *input;    /* owned by `session`; reads from `from` */
     BUF_MEM from;  /* received bytes, in listeners->tls_input or in `kept` */
-    uint8_t *kept; /* may be NULL */
+    uint8_t *kept; /* copy of the input that OpenSSL has not taken; may be NULL */
 
     /* results of a step */
     int result; /* SSL_ERROR_... */
@@ -141,8 +141,8 @@ static void handshake_run(struct work_job *job)
     ERR_clear_error();
 }
 
-/* End the handshakes that take longer than patience_ns. Their sockets then get an event. Look again
- * when the next one has taken that long. */
+/* End the handshakes that have taken longer than patience_ns. This causes an event on their
+ * sockets. Then set the timer for the next handshake that will reach the limit. */
 static void end_slow_handshakes(struct listeners *listeners)
 {
     int64_t now = clock_monotonic_ns(listeners->platform->clock), next = now + patience_ns;
@@ -174,7 +174,7 @@ static void handshake_end(struct socket_tls *tls)
     tls->owner->unfinished_count--;
 }
 
-/* Start the next steps that wait, as long as there are threads and places for them. */
+/* Start waiting handshake steps, within the limits handshakes_max and UNFINISHED_MAX. */
 static void handshakes_start(struct listeners *listeners)
 {
     struct list *node;
@@ -225,7 +225,7 @@ static void set_input(struct socket_tls *tls, uint8_t *data, size_t len)
     CHECK(BIO_set_mem_buf(tls->input, &tls->from, BIO_NOCLOSE) == 1);
 }
 
-/* Replace the socket, from which the handshake has read, by `input`. */
+/* Make OpenSSL read from the memory BIO `input`. During the handshake it read from the socket. */
 static void open_input(struct socket_tls *tls)
 {
     tls->input = BIO_new(BIO_s_mem());
@@ -278,7 +278,7 @@ static void handshake_done(struct work_job *job)
         socket_watch(socket);
 }
 
-/* Check that the first bytes of the client, however few, are those of TLS. */
+/* Check that the client's first bytes look like TLS, even if only one has arrived. */
 static int check_hello(struct socket *socket)
 {
     uint8_t first[2] = { 0 };
@@ -332,16 +332,16 @@ static int tls_status(struct socket *socket, int done)
     return -ECONNRESET;
 }
 
-/* Free the buffers of OpenSSL for records. Until the login SSL_MODE_RELEASE_BUFFERS does so,
- * but it frees them after each record. OpenSSL before 3.0.14 does not check whether it uses them
- * (CVE-2024-4741). */
+/* Free OpenSSL's record buffers if they are unused. Before the login, SSL_MODE_RELEASE_BUFFERS does
+ * this instead, but that mode frees them after each record. The check is ours because OpenSSL
+ * before 3.0.14 also frees buffers that are in use (CVE-2024-4741). */
 static void free_buffers(const struct socket_tls *tls)
 {
     if (!tls->partial && !tls->buffered)
         (void)SSL_free_buffers(tls->session); /* fails if a part of a record is not sent yet */
 }
 
-/* Receive input for OpenSSL, which has taken all of the last one. Returns 0 or -errno. */
+/* Receive more input for OpenSSL, which has consumed all earlier input. Returns 0 or -errno. */
 static int receive_input(struct socket *socket)
 {
     struct socket_tls *tls = socket->tls;
@@ -360,7 +360,7 @@ static int receive_input(struct socket *socket)
     return 0;
 }
 
-/* Keep the input that OpenSSL has not taken, because the next connection uses tls_input. */
+/* Copy the input that OpenSSL has not consumed, because the next connection reuses tls_input. */
 static void keep_input(struct socket_tls *tls)
 {
     char *data;
@@ -402,7 +402,7 @@ static int read_records(struct socket *socket, uint8_t *to, size_t room, size_t 
         if (SSL_in_init(tls->session) && SSL_want_read(tls->session) &&
             login_is_pending(socket->connection))
             return tls_fail(socket, "an unfinished message about the keys");
-        /* OpenSSL may have to answer a message about the keys first. */
+        /* OpenSSL may first have to send its answer to a key update. */
         tls->buffered = SSL_want_write(tls->session);
         status = tls_status(socket, done);
         if (tls->buffered)
@@ -458,7 +458,7 @@ static struct bytes next_output(struct connection *connection, uint8_t copy[RECO
     return bytes_of(copy, len);
 }
 
-/* Hold back packets that are not full, or send them. */
+/* Set TCP_CORK to hold back partial packets, or clear it to send them. */
 static void set_cork(const struct socket *socket, int on)
 {
     /* An error is ignored: without the option there are only more packets. */

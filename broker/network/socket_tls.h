@@ -4,8 +4,8 @@
  * OpenSSL works directly on the non-blocking descriptor. The steps of a handshake, which take some
  * milliseconds of computing, run on the thread pool. Until a step is done, the event loop does not
  * use the descriptor. At most HANDSHAKES_MAX steps run at the same time, so that the storage always
- * finds a free thread, and only one if the loop would otherwise find no free processor. The time
- * limit of a handshake is that of a login (connections.login.max.ms).
+ * finds a free thread. With few CPUs only one step runs, so that a CPU stays free for the event
+ * loop. The time limit of a handshake is that of a login (connections.login.max.ms).
  */
 #ifndef BROKER_NETWORK_SOCKET_TLS_H
 #define BROKER_NETWORK_SOCKET_TLS_H
@@ -18,8 +18,8 @@ struct socket_tls;
 
 /* Add TLS to a new socket of a TLS listener. */
 void socket_tls_open(struct socket *socket);
-/* Free the TLS part and close the descriptor; after a handshake, tell the client first. If a step
- * of the handshake is running, this happens when the step is done. */
+/* Free the TLS state and close the descriptor. If the handshake is complete, send close_notify
+ * first. If a handshake step is running, closing is deferred until that step is done. */
 void socket_tls_close(struct socket *socket);
 
 /* Return whether the handshake is finished. */
@@ -29,13 +29,13 @@ int socket_tls_events(const struct socket *socket);
 /* Continue the handshake or read and handle input. Returns 0, or -errno if the connection must be
  * closed. */
 int socket_tls_receive(struct socket *socket) MUST_CHECK;
-/* Return how many bytes the socket must at least receive until `plain` more can be decrypted. */
+/* Return the minimum number of bytes to receive before `plain` more bytes can be decrypted. */
 size_t socket_tls_missing_input(const struct socket *socket, size_t plain);
 /* Send output. Returns 1 if all output was sent, 0 if some is left, or -errno if the connection
  * must be closed. */
 int socket_tls_send(struct socket *socket) MUST_CHECK;
 
-/* Continue with the handshakes that wait for slow ones: the function of the timer
+/* Resume the handshakes that wait for slow handshakes to end. This is the callback of the timer
  * listeners->slow_handshakes. */
 void handshakes_resume(struct timer *timer);
 

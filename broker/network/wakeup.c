@@ -45,7 +45,7 @@ void wakeup_close(struct wakeup *wakeup)
 
 void wakeup_done(struct wakeup *wakeup)
 {
-    (void)atomic_exchange(&wakeup->pending, true); /* a late sender does not use the descriptor */
+    (void)atomic_exchange(&wakeup->pending, true); /* keeps late senders off the descriptor */
     scope_file_closing(wakeup->fd);
     (void)close(wakeup->fd);
 }

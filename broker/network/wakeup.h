@@ -21,13 +21,13 @@ struct wakeup {
     atomic_bool pending;
 };
 
-/* Begin to watch. The loop calls `woken` at least once after each wakeup_send. Returns 0 or -errno;
- * after an error nothing must be closed. */
+/* Start watching. The loop calls `woken` at least once after each wakeup_send. Returns 0 or -errno.
+ * After an error there is nothing to close. */
 int wakeup_open(
     struct wakeup *wakeup, uv_loop_t *loop, void (*woken)(struct wakeup *wakeup)) MUST_CHECK;
 /* Wake the loop. Any thread and any signal handler can call it, until wakeup_done. */
 void wakeup_send(struct wakeup *wakeup);
-/* Stop to watch, so that the loop can end. */
+/* Stop watching, so that the loop can end. */
 void wakeup_close(struct wakeup *wakeup);
 /* Close the descriptor, after the loop and all senders have ended. */
 void wakeup_done(struct wakeup *wakeup);

@@ -7,10 +7,10 @@
 
 #include "protocol/base/mem.h"
 
-enum { LOOP_FILES = 8 }; /* uv_loop_init opens fewer files */
+enum { LOOP_FILES = 8 }; /* upper bound of the files that uv_loop_init opens */
 
-/* The table of libuv has a pointer for each descriptor up to the highest one. It grows to the next
- * power of two. */
+/* Check that there is memory for libuv's descriptor table. The table has a pointer for each
+ * descriptor up to the highest one, and grows to the next power of two. */
 static int check_table(int fd)
 {
     size_t count = 1;

@@ -1,8 +1,8 @@
 /*
  * watch.h - lets an event loop watch descriptors.
  *
- * libuv calls abort if it has no memory for its table of descriptors, or no descriptors for its own
- * use. These functions find out before, and return an error.
+ * libuv aborts if it has no memory for its descriptor table, or cannot open its internal
+ * descriptors. These functions check for both in advance, and return an error instead.
  */
 #ifndef BROKER_NETWORK_WATCH_H
 #define BROKER_NETWORK_WATCH_H
@@ -15,7 +15,7 @@
 int watch_loop_init(uv_loop_t *loop) MUST_CHECK;
 /* Like uv_poll_init. */
 int watch_poll_init(uv_loop_t *loop, uv_poll_t *poll, int fd) MUST_CHECK;
-/* Check the memory for the descriptor of a handle, before uv_listen and uv_read_start. */
+/* Check that libuv can grow its table for this handle. Call before uv_listen or uv_read_start. */
 int watch_check(const uv_handle_t *handle) MUST_CHECK;
 
 #endif

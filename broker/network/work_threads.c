@@ -10,7 +10,7 @@
 #include "protocol/base/scope.h"
 #include "protocol/base/thread.h"
 
-/* Wait for the next job. Returns NULL when the pool ends. Call it with the lock. */
+/* Wait for the next job. Returns NULL when the pool ends. The caller holds the lock. */
 static struct work_job *next_job(struct work_threads *pool)
 {
     pool->idle++;
@@ -37,7 +37,8 @@ static void *pool_thread(void *context)
         list_append(&pool->finished, &job->link);
         if (!first)
             continue;
-        /* Not with the lock: the loop may preempt this thread, and would then wait for it. */
+        /* Unlock first: the woken loop may preempt this thread, and would then wait for the
+         * lock. */
         (void)pthread_mutex_unlock(&pool->lock);
         pool->wake(pool->context);
         (void)pthread_mutex_lock(&pool->lock);
@@ -58,7 +59,7 @@ static void submit(struct work *work, struct work_job *job)
     if (!start)
         return;
     int status = thread_start(&pool->threads[pool->count], pool_thread, pool);
-    if (status && !pool->count) /* with one thread, the jobs only take longer */
+    if (status && !pool->count) /* fatal only if the pool has no thread at all */
         check_failed(__FILE__, __LINE__, "can't start a thread: no memory, or too many processes");
     pool->count += status == 0;
 }

@@ -2,8 +2,8 @@
  * work_threads.h - the broker's thread pool, which runs background jobs (work.h).
  *
  * The pool is for slow work: segment writes, reads from disk, checkpoints. Writes to the
- * write-ahead log do not use it (see disk.h), so they never wait for such a job. It belongs to one
- * broker and ends with it, which libuv's pool does not.
+ * write-ahead log do not use it (see disk.h), so they never wait for such a job. Unlike libuv's
+ * pool, this pool belongs to one broker and ends with that broker.
  */
 #ifndef BROKER_NETWORK_WORK_THREADS_H
 #define BROKER_NETWORK_WORK_THREADS_H
@@ -35,7 +35,7 @@ struct work_threads {
 /* Initialize the pool. `wake` is called on a thread of the pool when there are finished jobs. It
  * must make the loop call work_threads_poll soon. */
 void work_threads_init(struct work_threads *pool, void (*wake)(void *context), void *context);
-/* On the loop's thread: call `done` for every finished job. */
+/* Call `done` for every finished job. Call this only on the loop's thread. */
 void work_threads_poll(struct work_threads *pool);
 /* End the threads, after their current jobs. Jobs that have not begun are dropped. Accepts a zeroed
  * pool, one that has ended already, and one whose scope has failed. */
