@@ -92,7 +92,8 @@ static uint32_t producers_max(const struct broker_config *config, uint32_t least
     return fit < least ? least : fit > INT32_MAX ? INT32_MAX : (uint32_t)fit;
 }
 
-/* A copy of a broker in memory replays at most about this much of the write-ahead log. */
+/* Bytes between checkpoints with data in memory. A copy of the broker replays about this much of
+ * the write-ahead log at most. */
 enum { CHECKPOINT_IN_MEMORY = 1 << 20 };
 
 static struct storage_config storage_settings(const struct broker_config *config)

@@ -184,9 +184,9 @@ static void raise_limits(void)
     }
 }
 
-/* Write no core dumps, which would have passwords, keys and records. With a limit of 0, the system
- * would still pass them to a program such as systemd-coredump; with 1 it does not. The hard limit
- * stays, so that an operator can allow them with prlimit. */
+/* Disable core dumps, which would contain passwords, keys and records. The limit is 1 byte, because
+ * with 0 the kernel would still pipe them to a program such as systemd-coredump. The hard limit
+ * stays, so that an operator can enable core dumps with prlimit. */
 static void avoid_core_dumps(void)
 {
     struct rlimit limit;

@@ -78,14 +78,14 @@ static int serve_usage_error(const char *what, const char *word)
     return -EINVAL;
 }
 
-/* An option with a value, which can also be in the next argument. */
+/* An option with a value, written as NAME=VALUE or as two arguments. */
 struct value_option {
     const char *name, *missing; /* `missing`: the error text if it has no value */
     const char **to;
 };
 
-/* Parse the argument before argv[*at] if it is this option. Returns 0, -ENOENT if it is another
- * one, or -EINVAL after printing the error. */
+/* Parse argv[*at - 1] as `option`. Returns 0 on success, -ENOENT if the argument is a different
+ * option, or -EINVAL after printing an error. */
 static int parse_value(const struct value_option *option, int argc, char **argv, int *at)
 {
     const char *word = argv[*at - 1];
@@ -240,7 +240,7 @@ static void note_secret(struct broker_config *config, const char *format, ...)
         !(S_ISREG(file.st_mode) || S_ISDIR(file.st_mode)))
         return;
     broker_config_add_secret_path(config, real);
-    /* Add the unresolved path too, as a link may change; but /dev/stdin differs per process. */
+    /* Add the unresolved path too, as a link may change. Skip per-process paths (/dev/stdin). */
     if (!starts_with(path, "/dev/") && !starts_with(path, "/proc/"))
         broker_config_add_secret_path(config, path);
 }

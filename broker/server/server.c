@@ -138,7 +138,7 @@ static bool has_no_jobs(const struct server *server)
            (!disk || disk->table->is_idle(disk));
 }
 
-/* With clock=manual: move the clock to the next timer, or report that there is nothing to do. */
+/* With clock=manual: advance the clock to the next timer, or call the quiet_waiters if idle. */
 static void step_time(struct server *server)
 {
     int64_t next = timers_next(&server->timers), until = server->pass_until_ns;
@@ -267,7 +267,7 @@ static void leave(struct server *server, const char *why)
     uv_stop(&server->loop);
 }
 
-/* End the event loop once no job or disk operation is running: at once after a clean stop. */
+/* End the event loop if no job or disk operation is running. A clean stop leaves none. */
 static void finish_close(struct server *server)
 {
     if (!has_no_jobs(server))
@@ -493,7 +493,7 @@ int server_open(struct server *server, const struct server_options *options)
         metrics_listener_close(&server->metrics);
         close_handles(server);
         (void)uv_run(&server->loop, UV_RUN_DEFAULT);
-        work_threads_done(&server->work); /* an open broker has started jobs that use its memory */
+        work_threads_done(&server->work); /* first: jobs may still use the broker's memory */
         free_parts(server);
     }
     return status;

@@ -2,8 +2,8 @@
  * server.h - a broker with its event loop: platform, listeners and control API. The program
  * `millrace serve` (daemon.h) and the library (library/) run it.
  *
- * A server belongs to the thread that calls server_open. It changes nothing outside of its data
- * directory: signals, limits and output of the process belong to the caller.
+ * A server belongs to the thread that calls server_open. The server changes nothing outside of its
+ * data directory. The caller manages the signals, limits and output of the process.
  *
  * With clock=manual, time stands still until server_pass. The server finishes all that can be done
  * at this time, and then calls the quiet_waiters.
@@ -33,15 +33,15 @@ struct server_hooks {
     void *context;
     /* Write a line to the log. */
     void (*log)(void *context, enum log_level level, const char *line);
-    /* The storage cannot write or sync a file, so no record can become durable any more. If this
-     * function returns, the server stops. */
+    /* Is called when the storage cannot write or sync a file, so that no record can become durable
+     * any more. If this function returns, the server stops. */
     void (*failed)(void *context, int status, const char *what);
-    /* Stopping takes longer than SERVER_STOP_MS, or a callback of a stream processor does not
-     * return. If this function returns, the server stops without freeing its memory, which the
-     * callback may still use. */
+    /* Is called when stopping takes longer than SERVER_STOP_MS, or a stream processor's callback
+     * does not return. If this function returns, the server stops without freeing its memory,
+     * because the processor may still use it. */
     void (*stuck)(void *context, const char *why);
-    /* The broker has closed. Close the handles that the caller has added to the event loop. May be
-     * NULL. */
+    /* Is called when the broker has closed. It must close the handles that the caller has added to
+     * the event loop. May be NULL. */
     void (*closed)(void *context);
     /* Called in every turn of the event loop, before requests are handled. May be NULL. */
     void (*turn)(void *context);
@@ -57,7 +57,7 @@ struct server_options {
     /* The caller owns this disk. NULL: the server opens the disk of the configuration. */
     struct disk *disk;
     uint32_t sockets_max; /* open files that sockets may use */
-    /* Open files that responses may use for sendfile. Only for a process that ignores SIGPIPE. */
+    /* Limit of open files for sendfile. Set it only if the process ignores SIGPIPE. */
     uint32_t file_ranges_max;
 };
 
@@ -80,7 +80,7 @@ struct server {
 
     struct server_hooks hooks;
     struct broker_config *config;
-    struct manual_clock clock; /* the real clock has no state of its own */
+    struct manual_clock clock; /* its `clock` member is also used for real time */
     bool manual;
     int64_t pass_until_ns;
     struct list quiet_waiters;
@@ -102,8 +102,8 @@ struct server {
     int status;
 };
 
-/* Start a server in a zeroed struct. It serves when server_run runs. Returns 0, or -errno after
- * logging the error; then everything is freed. Blocks during recovery. */
+/* Start a server in a zeroed struct. Blocks during recovery. Requests are served once server_run is
+ * called. Returns 0 or -errno. On an error, logs the reason and frees everything. */
 int server_open(struct server *server, const struct server_options *options) MUST_CHECK;
 /* Run the event loop until the server has stopped, and free everything. Returns 0 or -errno. If
  * server.stuck is set afterwards, the caller must not free the struct. */
@@ -116,9 +116,9 @@ void server_wake(struct server *server);
 void server_pass(struct server *server, int64_t ms);
 /* With clock=manual: call the waiter once server_pass has finished and the server is idle. */
 void server_when_quiet(struct server *server, struct quiet_waiter *waiter);
-/* After the scope of the server has failed (scope.h): end its threads and the event loop, and close
- * its files. Calls none of the hooks. Returns false if a callback of a stream processor has not
- * returned at `until` (CLOCK_MONOTONIC). Otherwise all memory of the server can be freed. */
+/* Clean up after the server's scope has failed (scope.h): end its threads and event loop, and close
+ * its files. Calls none of the hooks. Returns true if all memory of the server can now be freed.
+ * Returns false if a processor's callback is still running at `until` (CLOCK_MONOTONIC). */
 bool server_abandon(
     struct server *server, struct scope *scope, const struct timespec *until) MUST_CHECK;
 /* Close the listening sockets in a forked child. */

@@ -65,8 +65,9 @@ static void sync_real_parent(const char *dir, struct disk *disk)
     mem_free(parent);
 }
 
-/* Refuse a partial copy of a backup without a manifest (from an older version, or the manifest was
- * not copied). Each start leaves a lock file, so a directory without one is a copy. */
+/* Refuse an incomplete copy of a backup that has no manifest. The manifest is missing if an older
+ * version made the backup, or if it was not copied. Each start leaves a lock file, so a directory
+ * without a lock file is a copy. */
 static int check_copy(const struct broker_config *config, struct platform *platform)
 {
     const char *dir = config->log_dir;

@@ -1,4 +1,4 @@
-/* The share of the process's limits that a server uses. See server_files.h. */
+/* See server_files.h. */
 #include "broker/server/server_files.h"
 
 #include <sys/resource.h>
@@ -8,7 +8,7 @@ enum {
     FILES_MAX = 1000000,
     FILES_RESERVED = 256,  /* open files that are neither sockets nor segments */
     RANGES_RESERVED = 64,  /* files for sendfile; a part of FILES_RESERVED */
-    RANGES_PERCENT = 4,    /* further files for sendfile, as a share like those below */
+    RANGES_PERCENT = 4,    /* more files for sendfile, in percent like the two below */
     SOCKETS_PERCENT = 45,  /* share of sockets in the open files without FILES_RESERVED */
     SEGMENTS_PERCENT = 50, /* share of segments in the open files without FILES_RESERVED */
 };
