@@ -90,7 +90,7 @@ void certificate_put_pem(X509 *certificate, struct out *to)
 
 void certificates_make_authority(struct out *key, struct out *certificate)
 {
-    /* Give each CA a random number: those of several brokers may share a truststore. */
+    /* Put a random number into the name: the CAs of several brokers may share a truststore. */
     uint32_t number;
     char name[32];
     CHECK(RAND_bytes((uint8_t *)&number, sizeof(number)) == 1);
@@ -127,7 +127,7 @@ int certificates_issue(const struct keystore *authority, const struct host_names
     }
     EVP_PKEY *pair = EVP_EC_gen("P-256");
     CHECK(pair);
-    /* The subject is constant, because a replacement at run time must keep it. */
+    /* The subject is constant, because a certificate that is replaced at run time must keep it. */
     X509 *own = make_certificate(pair, "Millrace", days);
     GENERAL_NAMES *all = make_names(names);
     CHECK(X509_set_issuer_name(own, X509_get_subject_name(issuer)));

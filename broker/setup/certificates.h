@@ -15,11 +15,11 @@ enum {
     RENEWAL_DAYS = 60,      /* renew this many days before the expiry */
 };
 
-/* Append a new private key to `key`, and the certificate of its authority to `certificate`. */
+/* Create a CA. Append its private key to `key`, and its certificate to `certificate`. */
 void certificates_make_authority(struct out *key, struct out *certificate);
 
-/* Append a new private key and its certificate, which the authority issues for the names. Returns
- * 0, or -EINVAL and appends the reason to `why`. */
+/* Create a private key and a certificate for `names`, signed by `authority`, and append both to
+ * `text`. Returns 0, or -EINVAL and appends the reason to `why`. */
 int certificates_issue(const struct keystore *authority, const struct host_names *names,
     struct out *text, struct out *why) MUST_CHECK;
 

@@ -73,7 +73,7 @@ static int write_file(
 
 /* ---- the configuration of the broker ---- */
 
-/* Add a key with the value that an option or an environment variable has set. */
+/* Append `name` and its value, if an option or an environment variable has set it. */
 static void put_given(struct out *to, const struct broker_config *config, const char *name)
 {
     enum config_source source;
@@ -261,7 +261,7 @@ static void find_fault(
     keystore_done(&authority);
 }
 
-/* Return whether a listener has the certificate of this directory. */
+/* Return whether any listener uses the certificate in this directory. */
 static bool is_in_use(const struct secure_setup *setup, const struct broker_config *config)
 {
     char *path = mem_printf("%s/" CERTIFICATE, setup->directory);

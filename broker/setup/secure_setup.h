@@ -2,9 +2,9 @@
  * secure_setup.h - the directory of `millrace serve --secure DIR`: a broker with TLS, the user
  * `admin` and access rules, and the files with which clients connect.
  *
- * A first start makes all files. It is complete when the user is in the store. Until then there is
- * the file `unfinished`, and the next start begins again: it may have other listeners, for example
- * after a port was in use.
+ * The first start creates all files. It is complete when the admin user is in the store. Until then
+ * the file `unfinished` exists, and the next start redoes the setup. That start may use other
+ * listeners, for example because a port was in use.
  *
  * Later starts use these files. The only file that they replace is the broker's certificate, if
  * it expires soon or lacks a name, and if the authority of this directory has issued it. A running
@@ -42,7 +42,7 @@ int secure_setup_certify(
 /* Finish a first start in later turns of the event loop, and print how to connect. Start the daily
  * check of the certificate. `listeners` must have started. */
 void secure_setup_start(struct secure_setup *setup, struct listeners *listeners);
-/* Cancel the timer. */
+/* Cancel the daily check of the certificate. */
 void secure_setup_stop(struct secure_setup *setup);
 
 #endif

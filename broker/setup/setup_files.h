@@ -1,8 +1,8 @@
 /*
  * setup_files.h - the small files of `millrace serve --secure`.
  *
- * They are read and written before the storage has opened its disk. A file is complete or absent:
- * it is written under another name first.
+ * They are read and written before the storage has opened its disk. Each file is written under a
+ * temporary name and then renamed, so it is never incomplete.
  */
 #ifndef BROKER_SETUP_SETUP_FILES_H
 #define BROKER_SETUP_SETUP_FILES_H
