@@ -88,8 +88,8 @@ int keystore_read_file(struct keystore *store, const char *path,
     return status ? -EINVAL : 0;
 }
 
-/* Remove a certificate from the list and return it: that of the key, or the issuer of `child`.
- * Returns NULL if there is none. */
+/* Remove the issuer of `child` from the list and return it. If `child` is NULL, take the
+ * certificate of `key` instead. Returns NULL if there is no such certificate. */
 static X509 *take_next(STACK_OF(X509) * from, EVP_PKEY *key, X509 *child)
 {
     for (int i = 0; i < sk_X509_num(from); i++) {

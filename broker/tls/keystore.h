@@ -27,13 +27,13 @@ enum { KEYSTORE_BYTES_MAX = 4 * 1024 * 1024 }; /* a file with all public CAs has
 
 /* The content of a keystore or a truststore. A zeroed struct is valid and empty. */
 struct keystore {
-    /* Set this before reading to skip keys and get only the certificates that Java trusts: from PEM
-     * all; from JKS and PKCS12 the trusted entries and the certificate of each key, but not the
-     * issuers in its chain. */
+    /* Set this before reading to skip keys and get only the certificates that Java trusts. In PEM
+     * these are all certificates. In JKS and PKCS12 they are the trusted entries and each key's own
+     * certificate, without the issuers in its chain. */
     bool is_truststore;
     EVP_PKEY *key; /* the first private key; NULL: none */
-    /* All certificates. If there is a key, the first one belongs to it, and each of the next ones
-     * has issued the one before it, as far as the issuers are in the store. */
+    /* All certificates. If there is a key, its certificate comes first, followed by the chain of
+     * issuers as far as the store has them. */
     STACK_OF(X509) * certificates;
 };
 void keystore_done(struct keystore *store);
@@ -50,7 +50,7 @@ int keystore_read(struct keystore *store, struct bytes data,
 /* Like keystore_read, for the content of a file. */
 int keystore_read_file(struct keystore *store, const char *path,
     const struct keystore_passwords *passwords, struct out *why) MUST_CHECK;
-/* Sort the certificates as described above. Returns -EINVAL if none belongs to the key. */
+/* Sort the key's certificate and its chain to the front. Returns -EINVAL if the key has none. */
 int keystore_sort(struct keystore *store, struct out *why) MUST_CHECK;
 
 /* ---- shared by the readers of the formats ---- */

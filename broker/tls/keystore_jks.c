@@ -190,7 +190,7 @@ int keystore_read_jks(struct keystore *store, struct bytes data,
     data.len -= sizeof(digest);
     jks_digest(&password, bytes_text(phrase), data, digest);
     int status = 0;
-    /* Like Java, accept a truststore without its password: then nothing checks its digest. */
+    /* Like Java, accept a truststore without a password, and skip the digest check in that case. */
     if (passwords->store && CRYPTO_memcmp(digest, data.data + data.len, sizeof(digest)) != 0) {
         out_text(why, "the password of the JKS file is another one, or the file is damaged");
         status = -EINVAL;

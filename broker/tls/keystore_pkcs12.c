@@ -91,8 +91,9 @@ static bool share(const PKCS12_SAFEBAG *one, const PKCS12_SAFEBAG *other, int at
     return first && second && ASN1_TYPE_cmp(first, second) == 0;
 }
 
-/* Return the certificate of a key: the one with its id, else the one with its alias, else the first
- * one if neither has an id. NULL: there is none. */
+/* Return the certificate of a key, or NULL. Prefer a certificate with the same id, then one with
+ * the same alias. If neither the key nor a certificate has an id, take the first such
+ * certificate. */
 static const PKCS12_SAFEBAG *certificate_of(const struct reading *from, const PKCS12_SAFEBAG *key)
 {
     enum { SAME_ID = 4, SAME_ALIAS = 2, FIRST = 1 };
@@ -158,7 +159,7 @@ static int read_trusted(struct keystore *store, const struct reading *from, stru
 
 /* ---- a keystore ---- */
 
-/* Decrypt a key with its own password, the store's, or an empty one. NULL: all are wrong. */
+/* Decrypt a key. Tries the key password, the store password and "". Returns NULL if all fail. */
 static EVP_PKEY *decrypt_key(const struct reading *from, const PKCS12_SAFEBAG *bag)
 {
     const char *const passwords[] = { from->passwords->key, from->passwords->store, "" };

@@ -16,7 +16,7 @@
 
 struct principal_rules;
 
-/* Parse the value of the key. Returns 0, or -EINVAL and appends the reason to `why`. */
+/* Parse ssl.principal.mapping.rules. Returns 0, or -EINVAL and appends the reason to `why`. */
 int principal_rules_parse(
     const char *text, struct principal_rules **ret_rules, struct out *why) MUST_CHECK;
 void principal_rules_destroy(struct principal_rules *rules);

@@ -101,8 +101,8 @@ static int load_keystore(
     return status;
 }
 
-/* Accept client certificates that were issued by those in the truststore. The issuers' names are
- * sent to the clients, because Java presents a certificate only then. */
+/* Accept client certificates whose issuer is in the truststore. The issuers' names are sent to
+ * clients, because Java clients otherwise do not present their certificate. */
 static int trust_certificates(SSL_CTX *ssl, const struct keystore *store)
 {
     X509_STORE *trusted = SSL_CTX_get_cert_store(ssl);
@@ -357,8 +357,8 @@ SSL *tls_session_create(struct tls_context *context)
 int tls_session_handshake(SSL *session)
 {
     int done = SSL_do_handshake(session);
-    /* Free the rest of the client's chain. OpenSSL has verified it, but would keep it as long as
-     * the connection, and in memory it is ten times as large as in the message. */
+    /* Free the rest of the client's chain. OpenSSL has verified it, but would keep it until the
+     * connection ends. In memory the chain is ten times as large as in the message. */
     STACK_OF(X509) *others = SSL_get_peer_cert_chain(session);
     while (sk_X509_num(others) > 0)
         X509_free(sk_X509_pop(others));

@@ -38,7 +38,7 @@ int tls_context_create(const struct tls_settings *settings, struct tls_context *
 /* Check that the TLS listeners of a configuration can use their certificates. Returns 0, or -EINVAL
  * and appends a line for each error to `why`. */
 int tls_check_listeners(const struct broker_config *config, struct out *why) MUST_CHECK;
-/* Add or remove a reference; the last one frees the context. Accept NULL. */
+/* Add or remove a reference. Removing the last one frees the context. Both accept NULL. */
 struct tls_context *tls_context_ref(struct tls_context *context);
 void tls_context_unref(struct tls_context *context);
 
@@ -60,9 +60,9 @@ SSL *tls_session_create(struct tls_context *context);
 /* Continue the handshake. Returns what SSL_do_handshake returns. */
 int tls_session_handshake(SSL *session) MUST_CHECK;
 void tls_session_free(SSL *session);
-/* Return the client's principal by the mapping rules, after the handshake; free it with mem_free.
- * Returns NULL if no rule matches, or if the client has no certificate, which also sets
- * *ret_anonymous. */
+/* Return the client's principal by the mapping rules. Call this after the handshake, and free the
+ * result with mem_free. Returns NULL if no rule matches. If the client has no certificate, returns
+ * NULL and sets *ret_anonymous. */
 char *tls_session_principal(
     const struct tls_context *context, const SSL *session, bool *ret_anonymous);
 
