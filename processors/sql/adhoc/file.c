@@ -12,7 +12,7 @@
 #include "protocol/formats/json/json.h"
 #include "protocol/text/c_locale.h"
 
-/* What is known of a file while it is read for the first time. */
+/* State of the first pass over a file, which finds its columns and types. */
 struct survey {
     struct arena *arena;
     const char *path;
@@ -77,7 +77,7 @@ static enum sql_kind kind_of_cell(struct bytes cell, bool quoted)
         whole &= json.data[i] == '-' || (json.data[i] >= '0' && json.data[i] <= '9');
     if (!whole)
         return SQL_DOUBLE;
-    /* A DOUBLE would change the last digits of a longer number. */
+    /* A number too long for BIGINT stays text, because a DOUBLE would change its last digits. */
     return sql_text_read(json, sql_type_of(SQL_BIGINT), &value) ? SQL_BIGINT : SQL_VARCHAR;
 }
 
@@ -104,7 +104,7 @@ static uint8_t find_delimiter(struct bytes row, bool *ret_named)
 
 enum first_row { ROW_TITLE, ROW_NAMES, ROW_VALUES };
 
-/* Find out what the first row is. A title stands alone in a row with several cells. A header has at
+/* Classify the first row. A title row has several cells, but only one is filled. A header has at
  * least one cell that is neither a number nor a time. */
 static enum first_row kind_of_row(struct bytes row, uint8_t delimiter, struct sql_scratch *scratch)
 {
@@ -121,8 +121,8 @@ static enum first_row kind_of_row(struct bytes row, uint8_t delimiter, struct sq
     return names || cells.failed ? ROW_NAMES : ROW_VALUES;
 }
 
-/* Find the delimiter, and go to the first row with values. *ret_head gets the row with the names,
- * which is valid until the next row is read; null if there is none. */
+/* Find the delimiter, and move to the first data row. Sets *ret_head to the header row, or to null
+ * if there is none. The header is valid until the next row is read. */
 static void begin_csv(struct text_rows *rows, struct sql_scratch *scratch, struct bytes *ret_head)
 {
     bool named = false;
@@ -145,7 +145,7 @@ static void begin_csv(struct text_rows *rows, struct sql_scratch *scratch, struc
         text_rows_back(rows);
 }
 
-/* Return a name that no column before this one has. */
+/* Return the column's name, made unique among the earlier columns. */
 static struct bytes column_name(struct survey *survey, struct bytes cell, size_t index)
 {
     const struct sql_shape *shape = &survey->shape;
@@ -161,7 +161,7 @@ static struct bytes column_name(struct survey *survey, struct bytes cell, size_t
             continue;
         name.len = len;
         out_printf(&name, "_%zu", next++);
-        i = SIZE_MAX; /* compare again with all of them */
+        i = SIZE_MAX; /* compare the new name with all columns again */
     }
     char *copy = sql_new(survey->arena, name.len);
     memcpy(copy, name.data, name.len);

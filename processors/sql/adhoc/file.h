@@ -5,8 +5,8 @@
  * decide the types. In a CSV file, a column is BIGINT, DOUBLE, BOOLEAN or TIMESTAMP if each of its
  * cells is; a number with a leading zero is a text. An empty cell is NULL, and "" the empty text.
  * The first row has the names of the columns, unless it has only numbers and times. The delimiter
- * is the one of , ; | and tab that the first row has most often, or that of a line sep=;. A title
- * above the names is skipped if its row has further, empty cells.
+ * is the most frequent of comma, semicolon, bar and tab in the first row, unless a line such as
+ * `sep=;` names it. A title above the names is skipped if its row has further, empty cells.
  */
 #ifndef SQL_FILE_H
 #define SQL_FILE_H

@@ -135,7 +135,7 @@ uint32_t group_table_hash(struct bytes key)
     return (uint32_t)XXH3_64bits(key.data, key.len);
 }
 
-/* Return whether a group has this key. Most keys are covered by two words that overlap. */
+/* Return whether a group has this key. Keys of 8 to 16 bytes are compared as two 64-bit words. */
 static bool has_key(const struct sql_group *group, struct bytes key)
 {
     if (group->key_len != key.len)

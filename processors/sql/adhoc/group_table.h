@@ -1,8 +1,8 @@
 /*
  * group_table.h - the groups of an ad-hoc query by their keys.
  *
- * With many groups, cache misses take most of the time of a query. So slots are small, and what a
- * row changes is in one cache line. The caller can prefetch that line.
+ * With many groups, cache misses take most of the time of a query. So slots are small, and the data
+ * that a row updates lies in one cache line. The caller can prefetch that line.
  */
 #ifndef SQL_GROUP_TABLE_H
 #define SQL_GROUP_TABLE_H
@@ -18,9 +18,9 @@ struct sql_group {
 struct group_table {
     struct sql_run *run;
     size_t value_size, value_align; /* at most 16 */
-    size_t unit;                    /* the size of a group is a multiple of it */
+    size_t unit;                    /* the size of a group is a multiple of this */
     struct group_block {
-        uint8_t *data; /* begins with a cache line */
+        uint8_t *data; /* aligned to a cache line */
         size_t used, size;
         void *memory;
     } * blocks;
@@ -36,7 +36,7 @@ void group_table_init(
     struct group_table *table, struct sql_run *run, size_t value_size, size_t value_align);
 void group_table_done(struct group_table *table);
 uint32_t group_table_hash(struct bytes key);
-/* Return the group with a key, which is added if it is new. NULL: memory is used up. */
+/* Return the group with this key, adding it if it is new. Returns NULL if memory is used up. */
 struct sql_group *group_table_find(struct group_table *table, struct bytes key, uint32_t hash);
 /* Prefetch the slot for a hash. */
 void group_table_load_slot(const struct group_table *table, uint32_t hash);
@@ -50,7 +50,7 @@ static inline void *group_value(const struct group_table *table, struct sql_grou
     return (uint8_t *)group + ((at + table->value_align - 1) & ~(table->value_align - 1));
 }
 
-/* Visits the groups in the order in which they were added. Begin with zeros. */
+/* An iterator over the groups, in the order in which they were added. Zero it to start. */
 struct group_cursor {
     size_t block, at;
 };

@@ -194,7 +194,7 @@ static void write_key(struct out *key, const struct sql_query *query, struct sql
     }
 }
 
-/* Queue a row while its group is prefetched. Its aggregates take only numbers. */
+/* Queue a row while its group is prefetched. Only for aggregates that take numbers. */
 static bool add_later(struct sql_groups *groups, struct sql_frame *frame)
 {
     const struct sql_aggregates *aggregates = groups->aggregates;
@@ -251,7 +251,7 @@ bool sql_groups_add(
     return waits ? add_later(groups, frame) : add_with_lists(groups, frame, record);
 }
 
-/* Add a group of `from` to a group with the same key. */
+/* Merge `other`, a group of `from`, into `group`, which has the same key. */
 static bool merge_group(struct sql_groups *groups, struct sql_group *group,
     const struct sql_groups *from, struct sql_group *other)
 {

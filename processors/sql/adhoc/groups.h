@@ -5,8 +5,8 @@
 #include "processors/sql/adhoc/group_table.h"
 #include "processors/sql/rows/aggregate.h"
 
-/* What an aggregate keeps besides its cell. Entries are appended, and sorted from time to time; see
- * aggregate.h. */
+/* The values that an aggregate keeps in addition to its cell (see aggregate.h). Entries are
+ * appended, and sorted from time to time. */
 struct sql_list {
     struct out entries;
     size_t ordered; /* how many bytes at the start are sorted and distinct */
@@ -46,10 +46,10 @@ bool sql_groups_add(
     struct sql_groups *groups, struct sql_frame *frame, const struct sql_value record[3]);
 /* Add the rows that are still pending. Returns false if memory is used up. */
 bool sql_groups_finish(struct sql_groups *groups);
-/* Add the group of all rows, which a query without GROUP BY has even if there are none. Returns
- * false if memory is used up. */
+/* Add the single group that a query without GROUP BY has, even if it has no rows. Returns false if
+ * memory is used up. */
 bool sql_groups_add_total(struct sql_groups *groups);
-/* Add all groups of `from`, which can be freed then. Returns false if memory is used up. */
+/* Merge all groups of `from`, which may then be freed. Returns false if memory is used up. */
 bool sql_groups_merge(struct sql_groups *groups, const struct sql_groups *from);
 /* Compute the values of the aggregates. */
 void sql_group_values(const struct sql_groups *groups, struct sql_group *group,

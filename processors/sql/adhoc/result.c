@@ -58,7 +58,7 @@ static void cut(struct sql_result *result, size_t needed)
     result->count = result->count < needed ? result->count : needed;
 }
 
-/* Keep the encoded row. */
+/* Buffer the encoded row. Returns -E2BIG if memory is used up. */
 static int keep(struct sql_result *result, size_t order_len)
 {
     struct sql_run *run = result->run;

@@ -24,12 +24,12 @@ struct sql_result {
 
 void sql_result_init(struct sql_result *result, struct sql_run *run);
 void sql_result_done(struct sql_result *result);
-/* Add the row of the frame. `tie`: decides the order of rows that are equal. Returns 0, or -E2BIG
- * if memory is used up. */
+/* Add the frame's row to the result. `tie` orders rows whose ORDER BY values are equal. Returns 0,
+ * or -E2BIG if memory is used up. */
 int sql_result_add(struct sql_result *result, struct sql_frame *frame, struct bytes tie) MUST_CHECK;
-/* Sort the kept rows. */
+/* Sort the buffered rows. */
 void sql_result_order(struct sql_result *result);
-/* Pass on kept rows until the caller has enough. Returns whether there are more. */
+/* Pass buffered rows to run->row until it returns false. Returns whether rows are left. */
 bool sql_result_pass(struct sql_result *result);
 
 #endif

@@ -164,8 +164,8 @@ void sql_scanner_read_ahead(struct sql_scanner *scanner, bool on)
     }
 }
 
-/* Choose a read that has begun, or else a partition that is not busy. Returns false after the last
- * chunk. The caller has the lock. */
+/* Choose the next read: a pending read-ahead, or else a partition that is not busy. Returns false
+ * after the last chunk. The caller holds the lock. */
 static bool choose_read(struct sql_scanner *scanner, struct sql_read *ret)
 {
     while (!scanner->status) {

@@ -1,8 +1,8 @@
 /*
- * rows.h - the rows that a relation has in an ad-hoc query, from the records of its topic.
+ * rows.h - turns the records of a relation's topic into rows for an ad-hoc query.
  *
- * It finds the offsets to read: conditions on _partition, _offset and _ts become a range. Threads
- * then take chunks of records, and get a row for each record and window.
+ * Conditions on _partition, _offset and _ts narrow the range of offsets to read. Threads then take
+ * chunks of records, and get one row for each record and window.
  */
 #ifndef SQL_ROWS_H
 #define SQL_ROWS_H
@@ -17,15 +17,15 @@
 /* The records that a query needs. */
 struct sql_needed {
     int64_t partition;              /* -1: all */
-    int64_t from_offset, to_offset; /* the second one is not included */
+    int64_t from_offset, to_offset; /* to_offset is exclusive */
     int64_t from_ms;
 };
 #define SQL_NEEDED_ALL ((struct sql_needed){ -1, 0, INT64_MAX, INT64_MIN })
-/* Narrow `needed` by a condition, which must be true for all rows. */
+/* Narrow `needed` by a condition that every wanted row must satisfy. */
 void sql_needed_by(
     struct sql_needed *needed, const struct sql_from *from, const struct sql_expr *condition);
 
-/* The newest records of each key, for the rows of a table. Keys are known by their hashes. */
+/* The newest record of each key, which is a table's row. Keys are identified by their hashes. */
 struct sql_newest {
     uint64_t *hashes; /* 0: a free slot */
     int64_t *offsets;
@@ -38,8 +38,8 @@ struct sql_scanner {
     const struct sql_from *from;
     struct sql_offsets *partitions; /* `start` is the next offset to read */
     int64_t *first;            /* first offset of each partition: a batch can begin before it */
-    bool *busy;                /* a thread reads the next chunk */
-    struct sql_newest *newest; /* of a table, for each partition; otherwise NULL */
+    bool *busy;                /* per partition: its next chunk is being read */
+    struct sql_newest *newest; /* one per partition for a table; otherwise NULL */
     size_t count, next;
     pthread_mutex_t lock;
     pthread_cond_t changed;
@@ -58,14 +58,14 @@ struct sql_scanner {
 int sql_scanner_open(struct sql_scanner *scanner, struct sql_run *run, const struct sql_from *from,
     const struct sql_needed *needed) MUST_CHECK;
 void sql_scanner_done(struct sql_scanner *scanner);
-/* Switch read-ahead on or off. Switch it off before sql_scanner_done, when the threads have ended;
- * this waits for the reads and drops them. */
+/* Switch read-ahead on or off. Switching it off waits for the pending reads and drops them. Do that
+ * after the threads have ended, and before sql_scanner_done. */
 void sql_scanner_read_ahead(struct sql_scanner *scanner, bool on);
-/* Let all threads end. The first call sets the status, and the error of the run unless `message` is
- * NULL. */
+/* Make all threads stop. Only the first call sets the status and, if `message` is not NULL, the
+ * error text of the run. */
 void sql_scanner_stop(struct sql_scanner *scanner, int status, const char *message);
 
-/* Reads the rows, on one thread. */
+/* An iterator over the rows of a scanner. Each thread has its own. */
 struct sql_rows {
     struct sql_scanner *scanner;
     struct sql_reader reader;

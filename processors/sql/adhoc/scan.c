@@ -1,9 +1,9 @@
 /*
  * scan.c - runs a query with one relation on several threads. See run.h.
  *
- * The threads take chunks of the topic. With groups, each of them has a hash table of its own, and
- * these are merged at the end. Without groups, one thread reads the partitions one after the other,
- * so that the rows come in the order of the log.
+ * The threads take chunks of the topic. With groups, each thread fills a separate hash table, and
+ * the tables are merged at the end. Without groups, one thread reads the partitions one after the
+ * other, so that the rows come in the order of the log.
  */
 #include <errno.h>
 #include <unistd.h>
@@ -41,10 +41,10 @@ bool sql_scan_fits_subquery(const struct sql_query *query)
 /* An array of UNNEST. */
 struct array {
     const struct sql_from *from;
-    struct sql_elements elements;                /* those that are left */
+    struct sql_elements elements;                /* the remaining elements */
     struct sql_value values[2];                  /* the current element and its number */
-    int64_t count;                               /* of the rows that the array has had */
-    struct sql_scratch scratch, element_scratch; /* of the array's text and the current element */
+    int64_t count;                               /* rows produced from this array so far */
+    struct sql_scratch scratch, element_scratch; /* for the array's text; for the current element */
 };
 
 struct worker {
@@ -96,7 +96,7 @@ static int take_row(struct worker *worker)
     return r;
 }
 
-/* Begin with the array that the current row has. One that can't be computed has no elements. */
+/* Start to iterate over the current row's array. If computing it fails, it counts as empty. */
 static void begin_array(struct worker *worker, struct array *array)
 {
     struct sql_frame *frame = &worker->frame;
@@ -130,8 +130,8 @@ static bool next_element(struct worker *worker, struct array *array)
     return true;
 }
 
-/* Move the frame to the next row: a row of the topic with one element of each array. A record can
- * have very many of them, so the caller can stop after each, and continue later. */
+/* Move the frame to the next row: a row of the topic with one element of each array. One record can
+ * produce very many rows, so the caller can stop after any row and continue later. */
 static bool next_row(struct worker *worker)
 {
     while (!sql_run_cancelled(worker->run)) {

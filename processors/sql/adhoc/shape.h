@@ -7,15 +7,15 @@
 
 enum { SQL_SHAPE_TIME_MIN = 10 }; /* characters of a text that is read as TIMESTAMP */
 
-/* What the values so far have in common. A zeroed struct has seen none. */
+/* The common type of the values added so far. A zeroed struct means that none were added. */
 struct sql_shape {
     struct bytes name; /* of a field */
     enum sql_kind kind;
-    struct sql_shape *fields; /* of a STRUCT; the elements of an ARRAY are the first one */
+    struct sql_shape *fields; /* a STRUCT's fields; for an ARRAY, [0] is the element type */
     size_t field_count;
 };
 
-/* Return the type that values of two types can have. */
+/* Return a type that can hold the values of both types. */
 enum sql_kind sql_common_kind(enum sql_kind a, enum sql_kind b);
 /* Add a valid JSON value without space around it. */
 void sql_shape_add(struct arena *arena, struct sql_shape *shape, struct bytes json);

@@ -12,7 +12,7 @@
 /* Whole record batches, as a log has them. */
 struct sql_chunk {
     struct bytes batches;
-    int64_t end_offset; /* after the last record; the next chunk begins there */
+    int64_t end_offset; /* the offset after the last record, where the next chunk begins */
     /* base offsets of the batches whose transaction was aborted, ascending */
     const int64_t *aborted;
     size_t aborted_count;
@@ -28,7 +28,7 @@ struct sql_source {
     /* Return the range of committed offsets in each partition of a topic. The caller frees *ret
      * with mem_free. -ENOENT: there is no such topic. */
     int (*open)(void *context, struct bytes topic, struct sql_offsets **ret, size_t *ret_count);
-    /* Read record batches from `offset` on. Batches at the end can go beyond `end`. */
+    /* Read record batches from `offset` on. The last batches may extend beyond `end`. */
     int (*read)(void *context, struct bytes topic, int32_t partition, int64_t offset, int64_t end,
         struct sql_chunk *ret);
     void (*release)(void *context, struct sql_chunk *chunk);
@@ -37,16 +37,16 @@ struct sql_source {
         int64_t end, int64_t *ret);
     /* Append the rows of a list, such as "topics", as lines of JSON objects. */
     int (*list)(void *context, struct bytes name, struct out *ret);
-    /* Whether queries can read files of this machine: csv('path') and json_lines('path'). A program
-     * that runs the queries of its own user sets it. A server must set it only for a caller that
-     * may read each file that the server can. */
+    /* Whether queries can read local files with csv('path') and json_lines('path'). Set it in a
+     * program that runs only its own user's queries. A server may set it only for a caller who is
+     * allowed to read every file that the server can read. */
     bool reads_files;
     /* Optional: `read` in two steps, so that the caller can work meanwhile. begin_read does not
      * block. Its result must be passed to end_read once, on any thread. */
     void *(*begin_read)(
         void *context, struct bytes topic, int32_t partition, int64_t offset, int64_t end);
     int (*end_read)(void *context, void *read, struct sql_chunk *ret);
-    const char *directory; /* of relative paths; NULL: the working directory */
+    const char *directory; /* base of relative paths; NULL: the working directory */
 };
 
 #endif

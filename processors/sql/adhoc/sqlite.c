@@ -72,7 +72,7 @@ static int fail(struct sqlite_query *query, int code)
     struct sql_run *run = query->run;
     if (atomic_load(&run->cancelled) || code == SQLITE_INTERRUPT)
         return -ECANCELED;
-    if (query->status) /* the table has set the message */
+    if (query->status) /* the virtual table has already set the message */
         return *run->error ? query->status
                            : sql_run_fails(run, query->status, "%s", c_strerror(-query->status));
     return sql_run_fails(run, -EINVAL, "%s", sqlite3_errmsg(query->db));

@@ -3,9 +3,9 @@
  *
  * SQLite accepts names and types loosely, so it never sees the text of the user. sqlite_text.c
  * generates SQL from the bound tree: relation i is t<i>, and its column j is c<j>. SQLite computes
- * only comparisons and logic itself. All other parts of an expression are one call of a SQL
- * function of their own, f<n>, which runs the tree as scan.c does; most aggregates are functions
- * a<n>. The relations are virtual tables (sqlite_table.c).
+ * only comparisons and logic itself. Every other subexpression becomes a call of a generated SQL
+ * function f<n>, which evaluates the tree as scan.c does. Most aggregates become functions a<n>.
+ * The relations are virtual tables (sqlite_table.c).
  *
  * A row for which an expression can't be computed is skipped. A SQL function can only return a
  * value or end the whole query. So the conditions of a SELECT also compute the expressions of its
@@ -20,9 +20,9 @@
 #include "processors/sql/rows/aggregate.h"
 
 enum sqlite_site_kind {
-    SITE_VALUE,     /* the value of the expression; if it can't be computed, the query ends */
-    SITE_CONDITION, /* the same, but the row is skipped */
-    SITE_CHECK,     /* whether the expression can be computed; otherwise the row is skipped */
+    SITE_VALUE,     /* returns the expression's value; a failure ends the query */
+    SITE_CONDITION, /* returns the expression's value; a failure skips the row */
+    SITE_CHECK,     /* only checks that the expression can be computed; a failure skips the row */
     SITE_AGGREGATE,
 };
 
@@ -32,8 +32,8 @@ struct sqlite_site {
     struct sqlite_site *next;
     enum sqlite_site_kind kind;
     const struct sql_expr *of; /* the expression in the query */
-    /* The same with parameters in place of the leaves, which SQLite computes: columns, aggregates
-     * and queries. */
+    /* A copy of `of` in which parameters replace the leaves. The leaves are the parts that SQLite
+     * computes: columns, aggregates and subqueries. */
     struct sql_expr *expr;
     const struct sql_expr **leaves;
     size_t leaf_count;
@@ -47,9 +47,9 @@ struct sqlite_query {
     sqlite3 *db;
     sqlite3_stmt *statement;
     struct sql_value *values;
-    struct sql_frame frame; /* of the function that runs */
+    struct sql_frame frame; /* used by the function that is running */
     struct out text;
-    struct out entry; /* of the list of an aggregate */
+    struct out entry; /* buffer for an entry of an aggregate's list */
     struct sqlite_site *sites;
     uint32_t site_count;
     struct sqlite_groups *groups; /* the results of subqueries: see sqlite_groups.c */
@@ -93,7 +93,7 @@ int sqlite_declare_columns(sqlite3 *db, size_t count, const char *more);
 void sqlite_create_table(
     struct sqlite_query *query, const struct sql_from *from, const struct sql_needed *needed);
 
-/* Convert values. Texts of the result are valid as long as `from` is. */
+/* Convert a value from SQLite, or to SQLite. A text from sqlite_get points into `from`. */
 struct sql_value sqlite_get(sqlite3_value *from, struct sql_type type);
 void sqlite_return(sqlite3_context *to, struct sql_value value, struct sql_type type);
 

@@ -6,7 +6,7 @@
 
 /* ---- sites ----------------------------------------------------------------------------------- */
 
-/* Return the site of an equal expression, or NULL. So SQLite sees that both calls are the same. */
+/* Return the site of an equal expression, or NULL. Reusing it shows SQLite that calls are equal. */
 static struct sqlite_site *find_site(
     const struct sqlite_query *query, const struct sql_expr *expr, enum sqlite_site_kind kind)
 {
@@ -132,7 +132,7 @@ static const struct sqlite_site *aggregate_site(
     return site;
 }
 
-/* Write the arguments that say which record a row has, for FIRST and LAST. */
+/* Write the arguments that give a row's time, partition and offset, for FIRST and LAST. */
 static void write_position(struct sqlite_query *query, const struct sql_expr *expr)
 {
     const struct sql_expr *column = expr->args[0];
@@ -214,7 +214,7 @@ void sqlite_write_condition(struct sqlite_query *query, const struct sql_expr *e
     }
 }
 
-/* Return whether an expression has only leaves that a condition can repeat at no great cost. */
+/* Return whether all leaves of an expression are cheap enough to compute again in a condition. */
 static bool is_simple(const struct sql_expr *expr)
 {
     if (expr->kind == EXPR_COLUMN || expr->aggregate)
@@ -235,7 +235,7 @@ static void write_check(
     *before = " AND ";
 }
 
-/* Check the argument of an aggregate in the rows that FILTER takes. */
+/* Write the check that an aggregate's argument can be computed, for rows that pass FILTER. */
 static void check_argument(
     struct sqlite_query *query, const struct sql_expr *aggregate, const char **before)
 {
@@ -256,7 +256,7 @@ static void check_argument(
     write_check(query, filtered, before);
 }
 
-/* Check the SELECT list and ORDER BY. */
+/* Write the checks that the SELECT list and ORDER BY can be computed. */
 static void check_outputs(
     struct sqlite_query *query, const struct sql_query *from, const char **before)
 {

@@ -89,7 +89,7 @@ struct state {
     struct sql_list list;
 };
 
-/* Add an entry to the list of an aggregate, which SQLite can't keep in a file. */
+/* Add an entry to an aggregate's list. The list stays in memory: SQLite can't spill it. */
 static void add_entry(sqlite3_context *context, const struct sqlite_site *site,
     struct sql_list *list, struct bytes entry)
 {
@@ -157,7 +157,7 @@ void sqlite_create_function(struct sqlite_site *site)
      * counted. */
     int flags = SQLITE_UTF8 | SQLITE_DIRECTONLY;
     flags |= site->kind == SITE_CONDITION || site->kind == SITE_CHECK ? 0 : SQLITE_DETERMINISTIC;
-    /* If it fails, SQLite refuses the query, which calls the function. */
+    /* An error can be ignored: SQLite then refuses the query that calls the function. */
     (void)sqlite3_create_function_v2(site->query->db, site->name, -1, flags, site,
         aggregates ? NULL : call_function, aggregates ? step : NULL, aggregates ? finish : NULL,
         NULL);

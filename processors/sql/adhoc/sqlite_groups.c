@@ -17,7 +17,7 @@ struct sqlite_groups {
     struct sqlite_groups *next;
     struct sqlite_query *query;
     const struct sql_query *of;
-    struct out rows; /* of each row: its length u32, then the sql_write_sortable of its values */
+    struct out rows; /* per row: u32 length, then its values from sql_write_sortable */
     size_t counted;  /* bytes of `rows` that are counted in run->memory */
     bool full;
 };

@@ -58,7 +58,7 @@ static int disconnect_table(sqlite3_vtab *base)
     return SQLITE_OK;
 }
 
-/* An array needs its hidden column; a relation is always read from its start. */
+/* Plan a scan for SQLite. An array requires its hidden column. A relation is always read fully. */
 static int best_index(sqlite3_vtab *base, sqlite3_index_info *info)
 {
     bool array = container_of(base, struct table, base)->source->from->kind == FROM_UNNEST;
@@ -197,6 +197,6 @@ void sqlite_create_table(
     char name[16];
     *source = (struct source){ query, from, needed ? *needed : SQL_NEEDED_ALL };
     (void)snprintf(name, sizeof(name), "%c%u", from->kind == FROM_UNNEST ? 'u' : 'r', from->index);
-    /* If it fails, SQLite refuses the query, which reads the table. */
+    /* An error can be ignored: SQLite then refuses the query that reads the table. */
     (void)sqlite3_create_module_v2(query->db, name, &module, source, NULL);
 }

@@ -8,7 +8,7 @@
 
 enum {
     OWN_LEVELS_MAX = 20
-}; /* of an expression that SQLite computes: its parser has a small stack */
+}; /* nesting of an expression that SQLite computes, whose parser has a small stack */
 
 static void write_select(struct sqlite_query *query, const struct sql_query *from);
 
@@ -66,7 +66,7 @@ static const char *own_operator(const struct sql_expr *expr)
     return NULL;
 }
 
-/* Return whether a part of the expression needs a function. *levels gets how deep it is. */
+/* Return whether any part of the expression needs one of our functions. *levels gets the depth. */
 static bool needs_function(const struct sql_expr *expr, int *levels)
 {
     *levels = 1;
@@ -225,8 +225,9 @@ static void write_columns(struct sqlite_query *query, const struct sql_from *fro
         out_printf(&query->text, "%st%u.c%zu", i ? ", " : "", from->index, i);
 }
 
-/* Write the relation with the sessions of its records that fulfil WHERE. A session has the records
- * of the same values that are at most the gap apart, and ends 1 ms after the last one. */
+/* Write a relation with session windows over the records that pass WHERE. A session has records
+ * with equal partition values that are at most the gap apart. It ends 1 ms after its last
+ * record. */
 static void write_sessions(
     struct sqlite_query *query, const struct sql_query *outer, const struct sql_from *from)
 {
@@ -309,8 +310,8 @@ static void write_topic(struct sqlite_query *query, const struct sql_query *oute
     out_text(&query->text, " LIMIT -1)");
 }
 
-/* Write the condition of WITHIN: how much older or newer than those of the first relation the rows
- * can be. */
+/* Write the condition of WITHIN. It limits how much older or newer a row of `from` may be than the
+ * row of the first relation. */
 static void write_within(
     struct sqlite_query *query, const struct sql_from *first, const struct sql_from *from)
 {
@@ -376,8 +377,8 @@ static void write_values(struct sqlite_query *query, const struct sql_query *fro
     }
 }
 
-/* Write a term of GROUP BY or ORDER BY. There, a number is the position of a column, and SQLite
- * also turns `0 AND x` and the like into a number. */
+/* Write a term of GROUP BY or ORDER BY. SQLite takes a number there as a column position, and also
+ * folds `0 AND x` and the like into a number. So such terms are wrapped in CASE. */
 static void write_term(struct sqlite_query *query, const struct sql_expr *expr)
 {
     bool number = expr->kind != EXPR_COLUMN && !expr->aggregate && !sqlite_needs_call(expr);

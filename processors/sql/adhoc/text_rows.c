@@ -100,8 +100,8 @@ static void count_line(struct text_rows *rows, size_t at)
         rows->after_cr = position + 1;
 }
 
-/* Handle a quote. One at the start of a cell opens a text, and so does one directly after a closing
- * quote: the two stand for one. */
+/* Track whether the scan is inside quotes. A quote opens a quoted text at the start of a cell. It
+ * also reopens the text directly after a closing quote, because "" stands for one quote. */
 static void take_quote(struct text_rows *rows, size_t at)
 {
     size_t in_row = at - rows->at;
@@ -117,7 +117,7 @@ static bool find_end(struct text_rows *rows)
     const uint8_t *data = rows->text.data;
     size_t at = rows->looked, len = rows->text.len;
     for (; at < len; at++) {
-        if (data[at] > '"') /* most characters */
+        if (data[at] > '"') /* fast path for most characters */
             continue;
         bool end = data[at] == '\n' || data[at] == '\r';
         if (end && !rows->in_quotes)

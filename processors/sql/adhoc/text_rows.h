@@ -17,12 +17,12 @@ enum {
 
 struct text_rows {
     int fd;
-    uint8_t delimiter; /* of cells; a quoted cell can span lines. 0: no cells */
+    uint8_t delimiter; /* separates cells (quoted cells can span lines); 0: no cells */
     struct out text;   /* what was read and converted */
-    size_t at, looked; /* where the next row begins, and up to where its end was looked for */
+    size_t at, looked; /* start of the next row; how far its end has been searched for */
     size_t row_at;     /* where the last row begins */
-    uint64_t line;     /* of the file, at `looked` */
-    uint64_t row_line; /* where the last row begins; the first line is 1 */
+    uint64_t line;     /* the line number at `looked` */
+    uint64_t row_line; /* line number at which the last row begins, from 1 */
     uint64_t dropped;  /* how much of the text before `text` was dropped */
     uint64_t after_cr; /* the position in the whole text after the last CR */
     bool in_quotes;

@@ -20,23 +20,24 @@ void sql_entry_done(struct sql_entry *entry);
 
 struct sql_catalog {
     void *context;
-    /* Copy the entry of a name, in any letter case. Returns false if there is none. */
+    /* Copy the entry `name`, ignoring letter case. Returns false if there is none. */
     bool (*find)(void *context, struct bytes name, struct sql_entry *ret);
     bool (*has_topic)(void *context, struct bytes name);
     /* Call `offer` for the names of all entries and topics, so that an error can suggest one. */
     void (*each)(void *context, void (*offer)(void *user, const char *name), void *user);
 };
 
-/* Append the declarations of all that the query of a statement reads, and of the target of INSERT
- * INTO. Returns false, with an error, if a name that it reads is unknown. */
+/* Append the declarations of the relations that a statement reads, and of the target of INSERT
+ * INTO. Returns false and sets `error` if the statement reads an unknown name. */
 bool sql_catalog_declare(const struct sql_catalog *catalog, const struct sql_statement *statement,
     struct out *script, struct sql_error *error);
 /* Append the script that runs a continuous query: the declarations that it needs, and its text.
  * Returns false after an error. */
 bool sql_catalog_script(const struct sql_catalog *catalog, const char *query, struct out *script,
     struct sql_error *error);
-/* Make the script of a parsed query, and let `check` append its result to *ret. `text` must end
- * with the text of the statement. Returns false after an error, whose place is in the statement. */
+/* Build the script of a parsed query, and run `check` on it, which appends its result to *ret.
+ * `text` must end with the statement's text. Returns false on an error. The error's position refers
+ * to the statement, not to the script. */
 bool sql_catalog_check(const struct sql_catalog *catalog, const struct sql_statement *statement,
     struct bytes text, int (*check)(struct bytes script, struct out *ret, struct sql_error *error),
     struct out *ret, struct sql_error *error);

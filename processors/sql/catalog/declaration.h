@@ -4,11 +4,11 @@
 
 #include "protocol/base/bytes.h"
 
-/* Return the topic that a CREATE statement names, by default its name; NULL if the text is not
- * valid. The caller frees it with mem_free. */
+/* Return the topic of a CREATE statement, which defaults to the declared name. Returns NULL if the
+ * text is not valid. The caller frees the result with mem_free. */
 char *declaration_topic(const char *text);
-/* Return a valid CREATE statement with another name, and with this topic. The caller frees it with
- * mem_free. */
+/* Return a copy of the valid CREATE statement `text` with a new name and topic. The caller frees it
+ * with mem_free. */
 char *declaration_rename(const char *text, const char *name, const char *topic);
 
 #endif

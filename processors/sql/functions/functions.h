@@ -10,7 +10,7 @@
 
 #include "processors/sql/language/eval.h"
 
-/* Compute argument `i` into a new variable, and return NULL from the function if it is NULL. */
+/* Evaluate argument `i` into a new variable. If it is SQL NULL, the calling function returns it. */
 #define SQL_ARG(name, i)                                                                           \
     struct sql_value name = sql_run(expr->args[i], frame);                                         \
     if (name.tag == VALUE_NULL)                                                                    \

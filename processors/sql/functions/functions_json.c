@@ -2,8 +2,8 @@
 #include "processors/sql/functions/functions.h"
 #include "protocol/formats/json/json.h"
 
-/* Find a member of an object, or an element of an array. Indexes begin with `first`; negative ones
- * count from the end. Returns null if there is none. */
+/* Find a member of an object, or an element of an array. The first element has the index `first`. A
+ * negative index counts from the end. Returns null if there is no such item. */
 static struct bytes find(struct bytes json, struct sql_value key, int64_t first)
 {
     struct json_iter iter;
@@ -22,14 +22,14 @@ static struct bytes find(struct bytes json, struct sql_value key, int64_t first)
         return found;
     for (int64_t i = first; json_next(&iter, &name, &element); i++) {
         if (iter.object ? json_string_is(&name, value_bytes(key)) : i == key.i)
-            found = element; /* of equal names, the last one counts */
+            found = element; /* if a name is repeated, the last member wins */
         if (!iter.object && found.data)
             break;
     }
     return found;
 }
 
-/* a[i], m['key'] and s.field */
+/* Evaluate a[i], m['key'] or s.field. */
 static struct sql_value element(const struct sql_expr *expr, struct sql_frame *frame)
 {
     struct sql_value result;
@@ -46,7 +46,7 @@ static struct sql_value element(const struct sql_expr *expr, struct sql_frame *f
 
 enum { AS_JSON, AS_TEXT };
 
-/* json -> 'key' and json -> 0: a JSON text. json ->> 'key': the text. */
+/* Evaluate json -> 'key' or json -> 0, which return JSON, or json ->> 'key', which returns text. */
 static struct sql_value arrow(const struct sql_expr *expr, struct sql_frame *frame)
 {
     SQL_ARG(whole, 0);

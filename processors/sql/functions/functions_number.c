@@ -102,7 +102,7 @@ static struct sql_value if_else(const struct sql_expr *expr, struct sql_frame *f
     return sql_run(expr->args[value_is_true(sql_run(expr->args[0], frame)) ? 1 : 2], frame);
 }
 
-/* GREATEST and LEAST: NULL if one of them is. */
+/* Evaluate GREATEST or LEAST. The result is NULL if any argument is NULL. */
 static struct sql_value extreme(const struct sql_expr *expr, struct sql_frame *frame)
 {
     bool greatest = expr->function->variant == GREATEST;

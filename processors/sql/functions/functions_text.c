@@ -291,8 +291,8 @@ enum { TAG_MAX = 100 };
 
 typedef uint8_t tag_block __attribute__((vector_size(16)));
 
-/* Copy a block in lower case. Returns how many of its first bytes are characters of a tag: letters,
- * digits, _ and all that is not ASCII. */
+/* Copy a block of text in lower case. Returns the number of leading bytes that can be part of a
+ * tag: letters, digits, _ and all non-ASCII bytes. */
 static size_t copy_tag_block(const char *from, char *to)
 {
     tag_block text;
@@ -315,8 +315,8 @@ static struct sql_value hashtags(const struct sql_expr *expr, struct sql_frame *
     const char *at = memchr(text.p, '#', text.n);
     if (!at)
         return value_text("[]", 2);
-    /* Each tag has two characters or more, and gets three others. The list is followed by a copy
-     * of the text that ends with zeros, so that whole blocks can be read. */
+    /* A tag has at least two characters, and gains two quotes and a comma in the list. After the
+     * list comes a zero-padded copy of the text, so that whole blocks can be read. */
     size_t left = (size_t)(text.p + text.n - at),
            size = left + left / 2 * 3 + 2 * sizeof(tag_block);
     char *list = sql_scratch_alloc(&frame->scratch, size + left + sizeof(tag_block)), *to = list;
@@ -344,7 +344,7 @@ static struct sql_value hashtags(const struct sql_expr *expr, struct sql_frame *
 
 /* ---- LIKE ------------------------------------------------------------------------------------ */
 
-/* Match % (any text) and _ (one character). After a mismatch, only the last % takes more. */
+/* Match a LIKE pattern: % is any text, _ is one character. Only the last % backtracks. */
 static bool like(struct sql_value text, struct sql_value pattern, int escape)
 {
     size_t t = 0, p = 0, retry_text = 0, retry_pattern = SIZE_MAX;

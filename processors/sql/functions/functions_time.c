@@ -64,7 +64,7 @@ static int64_t extract_from(int64_t time_ms, enum unit unit)
     case UNIT_YEAR: return date.year;
     case UNIT_QUARTER: return (date.month + 2) / 3;
     case UNIT_MONTH: return date.month;
-    case UNIT_WEEK: { /* of ISO 8601: the week with the year's first Thursday is the first */
+    case UNIT_WEEK: { /* ISO 8601: week 1 contains the year's first Thursday */
         int64_t thursday;
         if (__builtin_add_overflow(time_ms, (3 - weekday(time_ms)) * INT64_C(86400000), &thursday))
             thursday = time_ms;
@@ -83,7 +83,7 @@ static int64_t extract_from(int64_t time_ms, enum unit unit)
     }
 }
 
-/* Read the constant unit. The variant of the function is the last unit that it takes. */
+/* Parse the unit argument, a constant. function->variant is the last unit that is accepted. */
 static const char *prepare_unit(struct sql_expr *expr, struct arena *arena)
 {
     const struct sql_expr *name = expr->args[0];

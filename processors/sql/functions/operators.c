@@ -6,7 +6,7 @@
 
 /* ---- arithmetic ------------------------------------------------------------------------------ */
 
-/* Of BIGINT, DECIMAL, TIMESTAMP and INTERVAL. */
+/* Define an operator with an overflow check, for BIGINT, DECIMAL, TIMESTAMP and INTERVAL. */
 #define DEFINE_INT(name, check, text)                                                              \
     static struct sql_value name##_int(const struct sql_expr *expr, struct sql_frame *frame)       \
     {                                                                                              \

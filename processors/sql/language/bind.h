@@ -1,9 +1,9 @@
 /*
  * bind.h - binds a query: resolves its names, and finds the types of its expressions.
  *
- * It replaces `*` by columns, chooses the functions, converts values where types differ, and
- * refuses what has no meaning, with the place in the text. Afterwards the tree does not change any
- * more, so that several threads can use it.
+ * Binding replaces `*` by columns, chooses the functions, and converts values where types differ.
+ * It refuses an invalid query with the position of the error. Afterwards the tree does not change
+ * any more, so that several threads can use it.
  */
 #ifndef SQL_BIND_H
 #define SQL_BIND_H
@@ -14,11 +14,11 @@
 /* Finds relations by their names. */
 struct sql_names {
     const struct sql_relation *(*find)(void *context, struct bytes schema, struct bytes name);
-    /* Call `each` for all names, to suggest one of them. */
+    /* Call `each` for all names, so that an error message can suggest one. */
     void (*each)(void *context, void (*each)(void *user, struct bytes name), void *user);
     void *context;
-    /* Make the relation of a file, or return NULL after an error: see sql_file_declare. NULL: files
-     * can't be read. */
+    /* Make the relation of a file, or return NULL on an error (see sql_file_declare). If this
+     * pointer is NULL, queries can't read files. */
     const struct sql_relation *(*file)(const void *file_context, struct arena *arena,
         struct bytes function, struct bytes path, struct sql_error *error);
     const void *file_context;
@@ -39,8 +39,8 @@ void sql_release(struct sql_prepared *prepared);
  * -EINVAL after an error. */
 int sql_bind_times(struct arena *arena, struct sql_query *query, const struct sql_names *names,
     struct sql_prepared *prepared, struct sql_error *error) MUST_CHECK;
-/* Return an expression of a bound query with groups in the form that reads the values of a
- * group: see bind_group.c. */
+/* Rewrite an expression of a bound, grouped query so that it reads the group's keys and aggregates.
+ * See bind_group.c. */
 struct sql_expr *sql_regroup(struct arena *arena, const struct sql_query *query,
     struct sql_expr *expr, struct sql_error *error);
 
@@ -56,7 +56,7 @@ struct sql_binder {
     const struct sql_names *names;
     struct sql_prepared *prepared;
     struct sql_error *error;
-    struct sql_query *query;  /* the current one */
+    struct sql_query *query;  /* the query that is being bound */
     struct sql_from *visible; /* only the relations before this one are visible; NULL: all */
     uint32_t from_count;
     int depth;
@@ -65,12 +65,12 @@ struct sql_binder {
 
 /* Bind an expression. After an error, its type is NULL. */
 void bind_expr(struct sql_binder *binder, struct sql_expr *expr);
-/* The same, and require a condition. `what` names it. */
+/* Bind an expression and require it to be a condition. `what` names it in error messages. */
 void bind_condition(struct sql_binder *binder, struct sql_expr *expr, const char *what);
 /* Return the expression, converted to a type. `expr` must be bound. */
 struct sql_expr *bind_cast(struct sql_binder *binder, struct sql_expr *expr, struct sql_type type);
-/* Widen the type of `common` so that `next` can have it, too. Begin with a zeroed expression.
- * Returns false if there is no such type. */
+/* Widen the type of `common` so that it can also hold the value of `next`. Zero `common` before the
+ * first call. Returns false if the two have no common type. */
 bool bind_widen(struct sql_expr *common, const struct sql_expr *next);
 /* Choose the function of a call whose arguments are bound. */
 void bind_function(struct sql_binder *binder, struct sql_expr *expr);

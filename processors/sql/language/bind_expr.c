@@ -109,7 +109,7 @@ static void bind_aggregate(
 static void bind_over(struct sql_binder *binder, struct sql_expr *expr)
 {
     static const struct {
-        const char *name, *type; /* i: BIGINT; d: DOUBLE; 1: that of the argument */
+        const char *name, *type; /* result: i BIGINT; d DOUBLE; 1 the argument's type */
     } functions[] = { { "row_number", "i" }, { "rank", "i" }, { "dense_rank", "i" },
         { "ntile", "i" }, { "percent_rank", "d" }, { "cume_dist", "d" }, { "lag", "1" },
         { "lead", "1" }, { "first_value", "1" }, { "last_value", "1" }, { "nth_value", "1" } };

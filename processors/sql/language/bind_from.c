@@ -204,7 +204,7 @@ static void bind_relation(struct sql_binder *binder, struct sql_from *from)
     case FROM_NAME: bind_name(binder, from); break;
     case FROM_UNNEST: bind_unnest(binder, from); break;
     case FROM_QUERY:
-        inner.visible = NULL; /* it does not see the relations beside it */
+        inner.visible = NULL; /* a subquery does not see the other relations of FROM */
         bind_query(&inner, from->query, binder->query->parent);
         binder->from_count = inner.from_count;
         take_query_columns(binder, from, from->query);
@@ -268,7 +268,7 @@ static void bind_using(struct sql_binder *binder, struct sql_query *query, struc
     }
 }
 
-/* WITHIN compares the times of a stream and of the first one. */
+/* Bind the times that WITHIN compares: that of `from` and that of the first relation. */
 static void bind_within(
     struct sql_binder *binder, const struct sql_query *query, struct sql_from *from)
 {

@@ -1,9 +1,9 @@
 /*
- * bind_group.c - the outputs of a query with groups.
+ * bind_group.c - binds the outputs of a query with groups.
  *
- * They are computed from the values of a group and its aggregates. So each output is a copy of an
- * expression in which a leaf reads such a value, in place of an expression of GROUP BY (run_group)
- * or of an aggregate (run_aggregate); `column` is its index.
+ * The outputs are computed from a group's keys and aggregates. So each output is a copy of its
+ * expression, in which leaves replace the GROUP BY expressions (run_group) and the aggregates
+ * (run_aggregate). A leaf's `column` is the index of the value that it reads.
  */
 #include "processors/sql/language/bind.h"
 #include "processors/sql/language/parse.h"
@@ -21,7 +21,7 @@ static struct sql_expr *new_leaf(struct sql_binder *binder, const struct sql_exp
     return leaf;
 }
 
-/* Return the leaf for an expression, or NULL if it must be computed. */
+/* Return the leaf that replaces a GROUP BY expression or an aggregate. Otherwise return NULL. */
 static struct sql_expr *find_leaf(
     struct sql_binder *binder, const struct sql_query *query, const struct sql_expr *expr)
 {

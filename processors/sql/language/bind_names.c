@@ -10,7 +10,7 @@ struct found {
     struct sql_from *from;
     uint32_t column;
     size_t names; /* parts of the dotted name that name the column */
-    int count;    /* of columns with this name */
+    int count;    /* number of columns with this name */
     bool exact;   /* the letter case matches, too */
 };
 
@@ -108,8 +108,8 @@ static void bind_fields(struct sql_binder *binder, struct sql_expr *expr, size_t
     *expr = *whole;
 }
 
-/* Return a copy of an expression that is not bound, in which all columns are those of one relation.
- * Errors in it are shown at `place`, because it stands in another text. */
+/* Copy an unbound expression, and attach all its columns to the relation `from`. Errors in the copy
+ * are reported at `place`, because the original is in the text of another statement. */
 static struct sql_expr *copy_for(struct sql_binder *binder, const struct sql_expr *expr,
     struct sql_from *from, struct sql_place place)
 {
@@ -138,7 +138,7 @@ static void bind_computed(struct sql_binder *binder, struct sql_expr *expr, stru
 void bind_column(struct sql_binder *binder, struct sql_expr *expr)
 {
     struct found found = { 0 };
-    if (expr->from) /* of a computed column */
+    if (expr->from) /* already set inside a computed column's expression */
         search_relation(expr->from, expr->names[0], 1, &found);
     else
         found = search_query(binder, binder->query, expr);

@@ -142,7 +142,7 @@ static void bind_values(struct sql_binder *binder, struct sql_query *query)
 
 /* ---- GROUP BY and ORDER BY ------------------------------------------------------------------- */
 
-/* Return the item that a number or the name of a column of the result means, or NULL. */
+/* Return the SELECT item that `expr` refers to by position or by name, or NULL. */
 static struct sql_expr *find_item(struct sql_binder *binder, const struct sql_query *query,
     const struct sql_item *items, size_t count, const struct sql_expr *expr)
 {

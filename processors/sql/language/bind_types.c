@@ -78,7 +78,7 @@ bool bind_widen(struct sql_expr *common, const struct sql_expr *next)
     if (!type_of_both(common, next, &common->type))
         return false;
     if (next->type.kind != SQL_NULL && !is_text_literal(next))
-        common->kind = EXPR_COLUMN; /* a later text in quotes takes its type */
+        common->kind = EXPR_COLUMN; /* later string literals convert to this type */
     return true;
 }
 
@@ -91,8 +91,7 @@ static enum sql_kind letter_kind(char letter)
     return found && letter != '.' ? (enum sql_kind)(found - letters) : SQL_NULL;
 }
 
-/* Return how much an argument must be converted for a letter of a signature; -1: it does not fit.
- * */
+/* Return the cost of converting an argument to a signature letter's type, or -1 if impossible. */
 static int letter_cost(const struct sql_expr *arg, char letter)
 {
     enum sql_kind kind = letter_kind(letter), have = (enum sql_kind)arg->type.kind;
@@ -110,7 +109,7 @@ static int letter_cost(const struct sql_expr *arg, char letter)
     return is_text_literal(arg) && converts ? 3 : -1;
 }
 
-/* Return the letter for argument `i`, or 0 if the function has fewer. */
+/* Return the signature letter of argument `i`, or 0 if the function has fewer arguments. */
 static char arg_letter(const char *signature, size_t i)
 {
     char last = 0;

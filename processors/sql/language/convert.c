@@ -102,8 +102,8 @@ static struct bytes trimmed(struct bytes text)
     return text;
 }
 
-/* Read a number as digits times 10^-scale, exactly. Returns false if it is no number, too large, or
- * has more digits after the point than `scale`, which are not 0. */
+/* Read a number exactly, as an integer in units of 10^-scale. Returns false if the text is not a
+ * number, is too large, or has nonzero digits beyond `scale` decimal places. */
 static bool read_scaled(struct bytes text, int scale, int64_t *ret)
 {
     const uint8_t *at = text.data, *end = bytes_end(text);
@@ -323,7 +323,7 @@ bool sql_json_take(struct sql_scratch *scratch, const char **at, const char *end
     }
     if (*from == '{' || *from == '[')
         return take_nested(scratch, json, type, ret);
-    if (type.kind == SQL_VARCHAR) { /* a number or a truth value as it was written */
+    if (type.kind == SQL_VARCHAR) { /* keep a number or a boolean as it was written */
         *ret = value_text(json.data, json.len);
         ret->flags = VALUE_PLAIN;
         return true;
@@ -389,7 +389,7 @@ static struct sql_value double_to_scaled(struct sql_frame *frame, double value, 
     return value_int((int64_t)scaled);
 }
 
-/* Change the scale of a DECIMAL. Digits that are lost are cut for BIGINT, and rounded otherwise. */
+/* Change the scale of a DECIMAL. Lost digits are rounded, or cut off if `truncates` is set. */
 static struct sql_value rescale(
     struct sql_frame *frame, int64_t value, int from, int to, bool truncates)
 {

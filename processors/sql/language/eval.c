@@ -25,7 +25,7 @@ void *sql_scratch_alloc(struct sql_scratch *scratch, size_t size)
     return memory;
 }
 
-/* Free all blocks after the first `keep`. */
+/* Free the blocks. If `keep` is set, keep the first block. */
 static void free_blocks(struct sql_scratch *scratch, bool keep)
 {
     struct sql_block *block = scratch->blocks;

@@ -21,7 +21,7 @@ struct sql_scratch {
         size_t size;
         _Alignas(16) char data[];
     } * blocks;  /* newest first */
-    size_t used; /* of the newest */
+    size_t used; /* bytes used in the newest block */
 };
 enum { SQL_SCRATCH_KEPT_MAX = 1 << 20 }; /* sql_scratch_reset frees a larger block */
 /* Return memory that is valid until sql_scratch_reset, aligned to 16 bytes. */
@@ -38,19 +38,19 @@ static inline void sql_scratch_reset(struct sql_scratch *scratch)
 
 struct sql_frame {
     const struct sql_value *rows[SQL_FROM_MAX];  /* by sql_from.index */
-    const struct sql_value *groups, *aggregates; /* of a group */
+    const struct sql_value *groups, *aggregates; /* the values of the current group */
     const struct sql_value *parameters;          /* see run_parameter in sqlite_call.c */
     struct sql_scratch scratch;
     int64_t now_ms;
     void *match;  /* pcre2's memory; or NULL */
-    void *locale; /* knows upper and lower case; or NULL */
-    /* The row does not fit: an overflow, a text that is no number, and so on. The result is NULL
-     * then. */
+    void *locale; /* for Unicode case mapping; or NULL */
+    /* Set if a value can't be computed for this row, for example after an overflow or a failed
+     * conversion. The result is then NULL. */
     bool failed;
     char error[200];
 };
 void sql_frame_done(struct sql_frame *frame);
-/* Note that a value can't be computed. Returns NULL as a value. */
+/* Mark the frame as failed, with this message. Returns an SQL NULL. */
 struct sql_value sql_row_fails(struct sql_frame *frame, const char *format, ...) PRINTF_LIKE(2, 3);
 
 struct sql_value run_literal(const struct sql_expr *expr, struct sql_frame *frame);
@@ -103,7 +103,7 @@ enum sql_aggregate_kind {
     AGGREGATE_TOPK,         /* the k greatest values */
     AGGREGATE_COLLECT_LIST, /* all values, in the order of the records */
     AGGREGATE_COLLECT_SET,  /* all different values */
-    AGGREGATE_FIRST,        /* of the oldest record */
+    AGGREGATE_FIRST,        /* the value in the oldest record */
     AGGREGATE_LAST,
 };
 
@@ -125,11 +125,11 @@ void sql_json_write(struct out *out, struct sql_value value, struct sql_type typ
 /* Read a value from its text. Returns false if the text does not have this form. The result can
  * point into the text. */
 bool sql_text_read(struct bytes text, struct sql_type type, struct sql_value *ret);
-/* Read the JSON value at *at, and move *at to its end. Numbers and truth values can also be in
- * quotes. Returns false if the value has another type; *at is NULL then if it is malformed. */
+/* Read the JSON value at *at, and move *at to its end. Numbers and booleans may be quoted. Returns
+ * false if the value has another type or is malformed. If it is malformed, *at becomes NULL. */
 bool sql_json_take(struct sql_scratch *scratch, const char **at, const char *end,
     struct sql_type type, struct sql_value *ret);
-/* The same for a text that is one valid value. */
+/* Like sql_json_take, for a text that is exactly one valid JSON value. */
 static inline bool sql_json_read(
     struct sql_scratch *scratch, struct bytes json, struct sql_type type, struct sql_value *ret)
 {
@@ -137,7 +137,7 @@ static inline bool sql_json_read(
     return sql_json_take(scratch, &at, at + json.len, type, ret);
 }
 
-/* Visits the elements of an array with this type. A zeroed struct is at its end. */
+/* An iterator over the elements of an array. A zeroed struct has no elements left. */
 struct sql_elements {
     const char *at, *end;
     bool failed; /* an element has another type, or the text is malformed */
@@ -153,7 +153,7 @@ struct sql_date {
     int year, month, day, hour, minute, second, ms;
 };
 struct sql_date sql_date_of(int64_t time_ms);
-/* Return the time in ms since 1970, or the nearest one that a TIMESTAMP can have. */
+/* Convert a date to ms since 1970, clamped to the range of TIMESTAMP. */
 int64_t sql_time_of(const struct sql_date *date);
 /* Read 2026-01-31, 2026-01-31T10:00, 2026-01-31 10:00:05.250+02:00 and the like. */
 bool sql_time_read(struct bytes text, int64_t *ret_ms);

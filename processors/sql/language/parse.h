@@ -12,7 +12,7 @@
 enum {
     SQL_ARENA_MAX = 256 << 20,
     SQL_TREE_MAX = 128 << 20, /* bytes of the arena; the rest is for the steps after the binder */
-    SQL_NODES_MAX = 2 << 20,  /* expressions, where one that is used twice counts twice */
+    SQL_NODES_MAX = 2 << 20,  /* limit of expression nodes; a shared node counts per use */
     SQL_DEPTH_MAX = 100,      /* expressions and queries inside each other */
 };
 
@@ -27,7 +27,7 @@ struct sql_parser {
     struct bytes text;
     struct sql_error *error;
     const struct sql_token *tokens, *last;
-    const struct sql_token *token; /* the next one */
+    const struct sql_token *token; /* the next token */
     int depth;
     size_t nodes; /* parsed so far: see SQL_NODES_MAX */
 };
@@ -54,10 +54,10 @@ bool parse_word(struct sql_parser *parser, const char *word);
 bool parse_sign(struct sql_parser *parser, const char *sign);
 /* Take several keywords, or none of them. */
 bool parse_words(struct sql_parser *parser, const char *first, const char *second);
-/* Take the next token, which must be this one. */
+/* Take the next token, and set an error unless it is this keyword or sign. */
 void parse_need_word(struct sql_parser *parser, const char *word);
 void parse_need_sign(struct sql_parser *parser, const char *sign);
-/* Take a name. `what` says what it names. */
+/* Take a name. `what` describes the expected name in the error message. */
 struct bytes parse_name(struct sql_parser *parser, const char *what);
 bool parse_sees_name(const struct sql_parser *parser);
 /* Take a list of names in parentheses. */

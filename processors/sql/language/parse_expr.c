@@ -63,7 +63,7 @@ static struct sql_expr *parse_number(struct sql_parser *parser)
         long long value = strtoll(text, NULL, 10);
         if (errno == 0)
             return literal(parser, token->at, SQL_BIGINT, value_int(value));
-        /* -9223372036854775808 is a minus and a number that is too large: see parse_unary */
+        /* parse_unary handles -9223372036854775808, whose digits alone are too large. */
         parser->token--;
         parse_fail(parser, "this number is too large for BIGINT; with a point it is a DOUBLE");
         return literal(parser, token->at, SQL_NULL, value_null());
@@ -410,7 +410,7 @@ static struct sql_expr *parse_in(struct sql_parser *parser, struct sql_expr *val
     return expr;
 }
 
-/* Parse BETWEEN. `nodes` is the number of those in `value`, which stands in both comparisons. */
+/* Parse BETWEEN. `value` is used in both comparisons, so its `nodes` are counted again. */
 static struct sql_expr *parse_between(
     struct sql_parser *parser, struct sql_expr *value, size_t nodes)
 {

@@ -88,7 +88,7 @@ static void parse_window_clause(struct sql_parser *parser, struct sql_from *from
         else if (parse_words(parser, "grace", "period"))
             window->grace_ms = parse_interval(parser);
         else if (parse_word(parser, "retention"))
-            (void)parse_interval(parser); /* closed windows are in the output topic */
+            (void)parse_interval(parser); /* ignored: the output topic keeps closed windows */
         else if (parse_word(parser, "size") || window->kind == WINDOW_SESSION)
             window->size_ms = parse_interval(parser);
         else
@@ -212,7 +212,7 @@ struct sql_from *parse_from(struct sql_parser *parser)
             parse_within(parser, from);
         if (join == JOIN_CROSS ||
             (from->kind == FROM_UNNEST && !parse_sees_word(parser, 0, "on"))) {
-            /* it has no condition */
+            /* this join has no condition */
         } else if (parse_word(parser, "using")) {
             from->using_names = parse_names(parser, &from->using_count);
         } else {

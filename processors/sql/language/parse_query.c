@@ -143,7 +143,7 @@ struct sql_query *parse_query(struct sql_parser *parser)
     if (parse_word(parser, "with"))
         with = parse_with(parser);
     struct sql_query *query = parse_select(parser), *last = query;
-    /* A query in parentheses keeps its own ORDER BY: make it a relation of a new one. */
+    /* A query in parentheses that has its own ORDER BY, LIMIT, UNION or WITH can't be combined. */
     bool finished = query->order || query->limit || query->other || query->with;
     for (enum sql_set set; (set = parse_set(parser));) {
         struct sql_query *other = parse_select(parser);

@@ -110,7 +110,7 @@ static void parse_create(struct sql_parser *parser, struct sql_statement *statem
         return;
     }
     statement->replace = parse_words(parser, "or", "replace");
-    (void)parse_word(parser, "source"); /* ksqlDB */
+    (void)parse_word(parser, "source"); /* accept ksqlDB's CREATE SOURCE */
     statement->table = parse_word(parser, "table");
     if (!statement->table && !parse_word(parser, "stream"))
         parse_expected(parser, "STREAM or TABLE");

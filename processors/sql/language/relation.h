@@ -1,8 +1,8 @@
 /*
- * relation.h - what a name in FROM stands for: a declared stream or table, a topic, or a list of
- * the broker.
+ * relation.h - what a name in FROM stands for: a declared stream or table, a topic, or a list (a
+ * system table of the broker).
  *
- * After the declared columns, a relation has those of enum sql_pseudo, which `*` does not contain.
+ * The declared columns are followed by the pseudo columns (enum sql_pseudo), which `*` omits.
  */
 #ifndef SQL_RELATION_H
 #define SQL_RELATION_H
@@ -29,15 +29,15 @@ enum sql_framing {
 
 /* The schema of FORMAT_AVRO and FORMAT_PROTOBUF. All threads can use it. */
 struct sql_schema {
-    struct bytes text;    /* null: each record has one that the registry knows */
+    struct bytes text;    /* the schema; null: the registry has each record's schema */
     struct bytes message; /* the name of a Protobuf message; null: the first one */
     struct bytes url;     /* of the registry, or null */
     enum sql_framing framing;
-    int64_t id;                          /* the only one that is read and written; -1: none */
-    struct avro_schema *avro;            /* `text` of FORMAT_AVRO */
-    struct protobuf_schema *protobuf;    /* `text` of FORMAT_PROTOBUF */
-    const struct protobuf_message *type; /* of `protobuf` */
-    struct registry *registry;           /* of `url`, or NULL */
+    int64_t id;                          /* the only schema id that is read and written; -1: none */
+    struct avro_schema *avro;            /* `text` parsed, for FORMAT_AVRO */
+    struct protobuf_schema *protobuf;    /* `text` parsed, for FORMAT_PROTOBUF */
+    const struct protobuf_message *type; /* the chosen message of `protobuf` */
+    struct registry *registry;           /* client for `url`, or NULL */
 };
 
 enum sql_pseudo {
@@ -50,7 +50,7 @@ enum sql_pseudo {
     PSEUDO_COUNT
 };
 
-/* What to do with a record that does not fit. */
+/* What to do with a misfit: a record whose values can't be read or computed as declared. */
 enum sql_misfit { MISFIT_DEAD, MISFIT_DROP, MISFIT_FAIL };
 
 struct sql_relation {
@@ -61,14 +61,14 @@ struct sql_relation {
     enum sql_format format;
     uint8_t delimiter; /* of FORMAT_DELIMITED */
     bool json_key;     /* the key of a record is JSON, not text */
-    bool key_in_value; /* the columns of the key are in the value, too, and read from there */
+    bool key_in_value; /* the value repeats the key columns, and they are read from it */
     struct sql_schema schema;
     enum sql_misfit on_error;
     struct sql_column *columns;               /* the declared ones, then those of enum sql_pseudo */
     size_t column_count;                      /* without the pseudo columns */
-    const struct sql_column_def *definitions; /* of the declared ones */
-    size_t key_count;                         /* how many of them are the key */
-    uint32_t time_column;                     /* of the time attribute; by default _ts */
+    const struct sql_column_def *definitions; /* one for each declared column */
+    size_t key_count;                         /* number of key columns */
+    uint32_t time_column;                     /* index of the event-time column; by default _ts */
     int64_t delay_ms;                         /* how late records can be: see WATERMARK */
 };
 
@@ -115,9 +115,9 @@ static inline size_t sql_from_width(const struct sql_from *from)
 const struct sql_relation *sql_declare(
     struct arena *arena, const struct sql_statement *statement, struct sql_error *error);
 void sql_relation_done(const struct sql_relation *relation);
-/* Read the schema of a relation, whose format is set already, and find the columns of its values if
- * the statement does not declare them. For FORMAT_AVRO without a schema, make one of the columns.
- * relation_schema.c */
+/* Read the schema of a relation whose format is already set. If the statement declares no value
+ * columns, derive them from the schema. For FORMAT_AVRO without a schema, derive a schema from the
+ * columns. See relation_schema.c. */
 void sql_declare_schema(struct arena *arena, const struct sql_statement *statement,
     struct sql_relation *relation, struct sql_error *error);
 /* Set the topic, the format and the schema of a relation from the properties of a statement. */
@@ -125,12 +125,12 @@ void sql_declare_format(
     struct sql_relation *relation, const struct sql_statement *statement, struct sql_error *error);
 /* Create the client for the registry at `url`. relation_schema.c */
 void sql_open_registry(struct sql_schema *schema, struct sql_place place, struct sql_error *error);
-/* Return a statement that declares the fields of `avro` or `type` as columns; NULL after an error.
- * relation_schema.c */
+/* Return a statement that declares the fields of schema->avro or schema->type as columns. Returns
+ * NULL on an error. See relation_schema.c. */
 const struct sql_statement *sql_schema_columns(struct arena *arena, const struct sql_schema *schema,
     struct sql_place place, struct sql_error *error);
-/* Append a schema for the columns that are in the values, in the format of the relation: Avro or
- * Protobuf. schema_text.c */
+/* Append an Avro or Protobuf schema for the relation's value columns, depending on its format. See
+ * schema_text.c. */
 void sql_schema_write(struct out *out, const struct sql_relation *relation, struct sql_place place,
     struct sql_error *error);
 /* Return the relation of a topic without a declaration. */
@@ -141,8 +141,8 @@ const struct sql_relation *sql_declare_list(struct arena *arena, struct bytes na
 struct bytes sql_property(const struct sql_statement *statement, const char *key);
 /* Return whether the property with this key names the topic: topic or kafka_topic. */
 bool sql_names_topic(struct bytes key);
-/* Append the properties of CREATE ... AS SELECT that describe the values that the query writes, for
- * the declaration of its result: format = 'avro', schema = '...' */
+/* Append the properties of CREATE ... AS SELECT that describe the output format, such as format =
+ * 'avro', schema = '...'. They go into the declaration of the query's result. */
 void sql_write_format(struct out *out, const struct sql_statement *statement);
 /* Check that the statement has only known properties, and that their values are valid. */
 void sql_check_properties(const struct sql_statement *statement, struct sql_error *error);

@@ -116,7 +116,7 @@ static void add_columns(struct arena *arena, struct sql_relation *relation,
     relation->column_count = count;
 }
 
-/* Check that the values can have a schema. `named`: the statement declares columns of them. */
+/* Check that the values can have a schema. `named`: the statement declares value columns. */
 static bool check_schema(const struct sql_relation *relation, bool named, struct sql_place place,
     struct sql_error *error)
 {

@@ -1,4 +1,4 @@
-/* run.c - computes the expressions that are no functions. See bind.h. */
+/* run.c - evaluates the expressions that are not function calls. See bind.h. */
 #include "processors/sql/language/bind.h"
 
 struct sql_value run_literal(const struct sql_expr *expr, struct sql_frame *frame)

@@ -18,8 +18,8 @@
 
 struct schema_writer {
     struct out *text;
-    uint32_t structs;    /* how many were written: each needs a unique name */
-    struct bytes name;   /* the first one that schemas do not allow; null: none */
+    uint32_t structs;    /* number of structs written; each needs a unique name */
+    struct bytes name;   /* the first name that schemas do not allow; null: none */
     struct bytes nested; /* the first column that Protobuf can't have; null: none */
 };
 
@@ -46,7 +46,7 @@ static void write_field(struct schema_writer *writer, struct bytes name, struct 
 
 static void write_nested(struct schema_writer *writer, struct sql_type type);
 
-/* Write a type, or null. */
+/* Write an Avro type as a union with null. */
 static void write_type(struct schema_writer *writer, struct sql_type type)
 {
     static const char *const names[SQL_KINDS] = { [SQL_NULL] = "\"string\"",

@@ -64,10 +64,10 @@ struct sql_expr {
     bool bound;
     struct sql_type type;
     const struct sql_function *function;
-    struct sql_from *from; /* of a column */
+    struct sql_from *from; /* the relation of a column */
     uint32_t column;       /* index in from->columns; see also bind_group.c */
     uint8_t aggregate;     /* enum sql_aggregate_kind */
-    /* Compute the value. NULL: only SQLite can do so. */
+    /* Computes the value. NULL if only SQLite can compute it. */
     struct sql_value (*run)(const struct sql_expr *expr, struct sql_frame *frame);
     void *data; /* what `run` has prepared, such as a compiled regular expression */
 };
@@ -102,7 +102,7 @@ struct sql_column {
 struct sql_from {
     enum sql_from_kind kind;
     struct sql_place place;
-    struct bytes schema, name; /* FROM_NAME; FROM_FILE: the function and `expr` */
+    struct bytes schema, name; /* for FROM_FILE, `name` is the function */
     struct bytes alias;        /* the name for other parts of the query; empty: none */
     struct bytes *column_names;
     size_t column_name_count;
@@ -121,9 +121,9 @@ struct sql_from {
     /* ---- set by bind.h ---- */
     struct sql_column *columns;
     size_t column_count;
-    /* FROM_NAME: what the name stands for; NULL: `query` is the common table expression */
+    /* For FROM_NAME: the named relation. NULL if the name is that of a WITH query, `query`. */
     const struct sql_relation *relation;
-    uint32_t index;         /* in its query; unique in the statement: see sqlite_text.c */
+    uint32_t index;         /* unique among the statement's relations: see sqlite_text.c */
     bool *used;             /* which columns the query needs */
     uint32_t window_column; /* index of window_start, if there is a window */
     struct sql_expr *time;  /* the time attribute, if it is needed; or NULL */
@@ -148,8 +148,8 @@ struct sql_with {
     struct sql_with *next;
 };
 
-/* One SELECT. The first of several that UNION and the like combine has ORDER BY and all that
- * follows it. */
+/* One SELECT. If UNION or a similar operator combines several, the first one holds ORDER BY and the
+ * later clauses for the whole result. */
 struct sql_query {
     struct sql_place place;
     struct sql_with *with;
@@ -176,7 +176,7 @@ struct sql_query {
     int64_t every_ms;
 
     /* ---- set by bind.h ---- */
-    struct sql_query *parent;   /* whose columns it can use */
+    struct sql_query *parent;   /* the outer query, whose columns this query can use */
     struct sql_column *columns; /* of the result */
     size_t column_count;
     bool grouped; /* it has groups or aggregates */
@@ -219,7 +219,7 @@ struct sql_column_def {
     struct sql_place place;
     struct sql_type type;
     bool key;              /* KEY or PRIMARY KEY: it comes from the record's key */
-    struct bytes header;   /* HEADER('name'): it comes from this header; null: no */
+    struct bytes header;   /* HEADER('name'): the header that it comes from; or null */
     struct sql_expr *expr; /* name AS expr: computed; or NULL */
 };
 

@@ -28,7 +28,7 @@ static char *copy_shown(struct bytes text, size_t from, size_t to)
     return url_passwords_hide(mem_strndup((const char *)text.data + from, to - from));
 }
 
-/* Return the number of characters that are shown of a part of a text. */
+/* Return the number of characters in a part of a text, after URL passwords are hidden. */
 static size_t count_shown(struct bytes text, size_t from, size_t to)
 {
     char *shown = copy_shown(text, from, to);

@@ -1,7 +1,7 @@
 /*
  * token.h - splits the text of a statement into tokens.
  *
- * Text is taken as people have it: with a byte-order mark, any line ends, and no-break spaces.
+ * The text may have a byte-order mark, any kind of line end, and no-break spaces.
  */
 #ifndef SQL_TOKEN_H
 #define SQL_TOKEN_H
@@ -22,7 +22,7 @@ struct sql_error {
 /* Set the error, unless there is one already. */
 void sql_fail(struct sql_error *error, uint32_t at, uint32_t end, const char *format, ...)
     PRINTF_LIKE(4, 5);
-/* Append the message for people: the text, and the line with a mark below the place. */
+/* Append the error text for the user, followed by the source line with a mark under the error. */
 void sql_error_write(struct out *out, const struct sql_error *error, struct bytes text);
 
 enum sql_token_kind {

@@ -53,8 +53,8 @@ struct sql_type {
     const struct sql_nested *nested; /* of ARRAY, MAP and STRUCT; otherwise NULL */
 };
 
-/* The types inside of another type. ARRAY: of the elements. MAP: of the values; the keys are texts.
- * STRUCT: of the fields. */
+/* The types inside a nested type: the element type of an ARRAY, the value type of a MAP (whose keys
+ * are texts), or the field types of a STRUCT. */
 struct sql_nested {
     size_t count;
     struct sql_field {
@@ -93,9 +93,9 @@ void sql_literal_write(struct out *out, struct bytes text);
 enum sql_tag { VALUE_NULL, VALUE_INT, VALUE_DOUBLE, VALUE_TEXT };
 
 enum {
-    /* `flags` of a text: JSON needs no escapes for it */
+    /* Flag of a text: it needs no escapes in JSON. */
     VALUE_PLAIN = 1,
-    /* `flags` of an ARRAY<VARCHAR>: all its elements are strings without escapes */
+    /* Flag of an ARRAY<VARCHAR>: all its elements are strings without escapes. */
     VALUE_PLAIN_ELEMENTS = 2,
 };
 
@@ -118,7 +118,7 @@ static inline struct sql_value value_int(int64_t i)
 {
     return (struct sql_value){ { .i = i }, 0, VALUE_INT, 0 };
 }
-/* -0 becomes 0, because equal values must also have the same text. */
+/* Make a DOUBLE value. -0 becomes 0, because equal values must also have the same text. */
 static inline struct sql_value value_double(double d)
 {
     return (struct sql_value){ { .d = d + 0.0 }, 0, VALUE_DOUBLE, 0 };

@@ -16,7 +16,7 @@ static inline bool word_same(struct bytes a, struct bytes b)
 {
     return a.len == b.len && c_strncasecmp((const char *)a.data, (const char *)b.data, a.len) == 0;
 }
-/* Return whether a name must be quoted because the word has a meaning of its own everywhere. */
+/* Return whether a word is a reserved keyword, so that it needs quotes to be a name. */
 bool word_is_reserved(struct bytes word);
 
 #endif

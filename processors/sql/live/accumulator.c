@@ -34,7 +34,7 @@ static size_t count_of(const struct sql_aggregates *all, struct bytes accumulato
     return fits ? count : SIZE_MAX;
 }
 
-/* Append a copy of an accumulator, extended by empty aggregates. Neither has its header. */
+/* Append a copy of an accumulator, extended by empty aggregates. Input and output lack a header. */
 static void grow(const struct sql_aggregates *all, struct bytes from, size_t count, size_t wanted,
     struct out *to)
 {

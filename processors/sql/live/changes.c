@@ -9,8 +9,8 @@
  *     u32 index of the other table | u32 length of its key | its key | key in the first table
  * The index has the entry even if the other table has no row with this key yet.
  *
- * A row that does not fit is not in the result. It can't be a dead letter, because the engine would
- * undo all effects of its record, and so keep the old row in the result.
+ * A row that can't be read or computed is left out of the result. It can't become a dead letter:
+ * the engine would then undo all effects of its record, and the old row would stay in the result.
  */
 #include "processors/sql/live/task.h"
 #include "processors/sql/rows/writer.h"

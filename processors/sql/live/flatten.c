@@ -80,7 +80,7 @@ void live_flatten(struct sql_script *script, struct sql_query *query, struct sql
         return;
     struct sql_query *inner = from->query;
     live_flatten(script, inner, error);
-    bool keeps_rows = true; /* the joins keep the rows of the first relation on their left side */
+    bool keeps_rows = true; /* no join adds NULL rows for the first relation */
     for (const struct sql_from *next = from->next; next; next = next->next)
         keeps_rows &= next->join != JOIN_RIGHT && next->join != JOIN_FULL;
     if (!is_simple(inner) || !keeps_rows || from->window.kind || *error->text)

@@ -98,8 +98,8 @@ static bool is_empty(const struct live_task *task)
     return plan->retracts && plan->query->group_count && task->aggregates[rows].i <= 0;
 }
 
-/* Return whether the row in task->value differs from the last one that was emitted for its group or
- * rank. `shows`: whether the row belongs to the result. */
+/* Return whether the row in task->value differs from the last row emitted for its group or rank.
+ * `shows` says whether the row belongs to the result. */
 static bool must_write(
     struct live_task *task, const mr_window *window, const mr_row *row, int64_t rank, bool shows)
 {
@@ -137,7 +137,7 @@ int live_group_shows(
     return live_misfit(task, task->frame.error);
 }
 
-/* Write the row of a group, or delete the one that was written before. */
+/* Emit the row of a group. If the group has left the result, delete its earlier row. */
 static int report_group(
     struct live_task *task, const mr_window *window, const mr_row *row, int64_t rank)
 {

@@ -28,7 +28,7 @@ static bool refuse(struct inserting *inserting, struct sql_place place, const ch
     return false;
 }
 
-/* Return the column with this name; UINT32_MAX if it can't get a value. */
+/* Return the index of the named column, or UINT32_MAX if INSERT can't set it. */
 static uint32_t find_column(const struct sql_relation *relation, struct bytes name)
 {
     uint32_t key = sql_pseudo_column(relation, PSEUDO_KEY),

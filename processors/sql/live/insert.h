@@ -9,8 +9,8 @@ struct sql_inserted {
     int64_t ts;              /* INT64_MIN: not given */
 };
 
-/* Compute the rows, and call `each` for their records. `script` declares the stream or table.
- * Returns false after an error; then `each` may have been called for the rows before it. */
+/* Compute the rows, and call `each` with the record of each row. `script` declares the stream or
+ * table. Returns false on an error; `each` may already have been called for earlier rows. */
 bool sql_insert_values(struct sql_script *script, const struct sql_statement *statement,
     int64_t now_ms, void (*each)(void *context, const struct sql_inserted *record), void *context,
     struct sql_error *error);

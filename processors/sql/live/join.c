@@ -11,7 +11,7 @@ static void clear_part(struct live_task *task, size_t part)
         values[i] = value_null();
 }
 
-/* UNNEST: continue with each element of the array. */
+/* Continue the join once for each element of the UNNEST array. */
 static int join_elements(struct live_task *task, size_t part)
 {
     const struct sql_from *from = task->query->parts[part].from;
@@ -33,7 +33,7 @@ static int join_elements(struct live_task *task, size_t part)
     return live_join(task, part + 1);
 }
 
-/* Write the key that the wanted row of a table has. Returns false if a part of it is NULL. */
+/* Write the key with which to look up a table's row. Returns false if a part of the key is NULL. */
 static bool write_lookup_key(struct live_task *task, const struct live_part *part)
 {
     const struct sql_relation *relation = part->from->relation;

@@ -4,8 +4,8 @@
  * Each stream has a store with its recent records. The key of a row is
  *     the values that must be equal | its time | partition | offset
  * so that a range scan finds the records that are near in time. Its value is a byte that says
- * whether a partner was found, and the columns that the query uses. For outer joins, a timer runs
- * when no partner can come any more.
+ * whether a partner (a matching record of the other stream) was found, and the columns that the
+ * query uses. For outer joins, a timer fires when no partner can arrive any more.
  */
 #include "processors/sql/live/task.h"
 #include "processors/sql/rows/writer.h"
@@ -111,7 +111,7 @@ static void find_partners(struct live_task *task, size_t other, struct partners 
     out_done(&to);
 }
 
-/* Combine the current row with one of the other stream. *ret_matched: ON is true for both. */
+/* Join the current row with a row of the other stream. Sets *ret_matched if ON is true. */
 static int join_partner(
     struct live_task *task, size_t other, const struct partner *partner, bool *ret_matched)
 {
@@ -139,7 +139,7 @@ static bool is_filtered(struct live_task *task, size_t part)
     bool filtered = false;
     for (size_t i = 0; i < own->filter_count && !filtered; i++)
         filtered = !value_is_true(sql_run(own->filters[i], &task->frame)) && !task->frame.failed;
-    task->frame.failed = false; /* WHERE fails again if there is a partner */
+    task->frame.failed = false; /* WHERE is evaluated again after the join */
     return filtered;
 }
 

@@ -13,8 +13,8 @@
 
 enum {
     QUERIES_MAX = 64,
-    STORES_MAX = 16, /* of a processor */
-    INPUTS_MAX = 12, /* each can need a store, and the query needs three more */
+    STORES_MAX = 16, /* limit of stores per processor */
+    INPUTS_MAX = 12, /* each input can need a store, and the query needs three more */
 };
 
 struct sql_module {
@@ -106,7 +106,7 @@ static bool add_input(struct maker *maker, size_t index)
     part->input = (int)same;
     if (same < maker->input_count) { /* a self-join: each record belongs to both streams */
         maker->inputs[same]->flags |= input->flags;
-        query->parts[0].event_time |= part->event_time; /* it sets the time for both */
+        query->parts[0].event_time |= part->event_time; /* the first part sets the time for both */
         return true;
     }
     maker->inputs[maker->input_count++] = input;

@@ -20,8 +20,8 @@ struct sql_error;
  * sql_module_close. Returns 0 or -EINVAL with a message in `error`. */
 int sql_module_open(struct sql_module **ret, struct bytes text, const mr_module **ret_module,
     char *error, size_t error_size) MUST_CHECK;
-/* Check a script, and append the declaration of what its last query writes; nothing for INSERT
- * INTO. Returns 0 or -EINVAL. The place in `error` is one in `text`. */
+/* Check a script, and append the declaration of its last query's output. Appends nothing for INSERT
+ * INTO. Returns 0 or -EINVAL. The position in `error` refers to `text`. */
 int sql_module_check(
     struct bytes text, struct out *declaration, struct sql_error *error) MUST_CHECK;
 /*
@@ -38,7 +38,7 @@ int sql_module_check(
  */
 int sql_module_check_change(struct bytes before, struct bytes text, struct out *refusal,
     struct sql_error *error) MUST_CHECK;
-/* Accepts NULL. */
+/* Free the module, which may be NULL. */
 void sql_module_close(struct sql_module *module);
 
 #endif

@@ -18,7 +18,7 @@ static bool uses(const struct sql_expr *expr, const struct sql_from *from)
     return found;
 }
 
-/* Find the conditions column = value of ON. Returns whether it has no others. */
+/* Collect the `column = value` conditions of ON. Returns whether ON has no other conditions. */
 static bool find_equal(struct arena *arena, struct live_part *part, struct sql_expr *on)
 {
     const struct sql_from *from = part->from;
@@ -123,7 +123,7 @@ bool live_parts_make(struct arena *arena, struct live_query *query, struct sql_e
         if (!from->relation)
             continue;
         bool stream = from->relation->kind == RELATION_STREAM;
-        /* For windows with an offset, the query shifts the event time by it. */
+        /* If windows have an offset, the query must set the event time to shift it. */
         part->event_time = stream && (from->relation->time_column !=
                                              sql_pseudo_column(from->relation, PSEUDO_TS) ||
                                          query->plan.offset_ms);

@@ -157,7 +157,7 @@ static bool plan_window(struct planner *planner)
     return true;
 }
 
-/* Check that the partition of a session is the group: the engine makes sessions per group. */
+/* Check that a session's PARTITION BY equals GROUP BY: the engine makes sessions per group. */
 static bool check_session(struct planner *planner)
 {
     const struct live_plan *plan = planner->plan;
@@ -318,7 +318,7 @@ static void plan_keys(struct planner *planner)
     }
 }
 
-/* Find out how the rows are ordered, and which of them the window store can choose itself. */
+/* Plan the order of a top-N query, and whether the window store can choose the top rows itself. */
 static bool plan_order(struct planner *planner)
 {
     struct live_plan *plan = planner->plan;

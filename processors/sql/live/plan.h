@@ -21,7 +21,7 @@ enum live_sink { SINK_ROWS, SINK_GROUPS, SINK_TOP };
 
 struct live_top {
     size_t limit; /* 0: the query has no ROW_NUMBER */
-    size_t item;  /* its index in the SELECT list */
+    size_t item;  /* index of ROW_NUMBER in the SELECT list */
     struct sql_expr **partition;
     size_t partition_count;
     const struct sql_order *order;
@@ -35,7 +35,7 @@ struct live_top {
 enum live_keep {
     KEEP_NOTHING,  /* the accumulator of the group has everything */
     KEEP_DISTINCT, /* a row for each value, so that it counts only once */
-    KEEP_VALUES,   /* the same; the aggregate is computed from these rows */
+    KEEP_VALUES,   /* a row for each value; the aggregate is computed from these rows */
 };
 
 struct live_plan {
@@ -44,12 +44,12 @@ struct live_plan {
     struct sql_query *outer; /* or NULL */
     enum live_sink sink;
     struct sql_aggregates aggregates;
-    bool counts_rows;     /* there is no other aggregate than COUNT(*): the engine counts */
-    enum live_keep *keep; /* for each aggregate */
+    bool counts_rows;                 /* COUNT(*) is the only aggregate, so the engine counts */
+    enum live_keep *keep;             /* for each aggregate */
     const struct sql_aggregate *kept; /* the aggregates, as they are computed from values */
     bool keeps_values;                /* an aggregate has stored values */
-    /* The rows come from tables, so a change retracts the results of the old row. The accumulator
-     * then ends with a count of rows, unless the engine counts them. */
+    /* Set if the rows come from tables. A change then retracts the results of the old row. The
+     * accumulator ends with an extra row count, unless `counts_rows` is set. */
     bool retracts;
     bool appends; /* rows of the result never change */
     struct live_top top;
@@ -62,8 +62,8 @@ struct live_plan {
     size_t *key_groups;
     size_t key_group_count;
 
-    /* The key of the output records: expressions over the result of `query`, and their names. With
-     * none, SINK_ROWS keeps the key of the input. */
+    /* The expressions that form the key of the output records, and their names. They read the
+     * result of `query`. If there are none, SINK_ROWS keeps the key of the input record. */
     struct sql_expr **keys;
     struct sql_column *key_columns;
     size_t key_count;
@@ -77,7 +77,7 @@ bool live_plan_make(struct arena *arena, const struct sql_statement *statement,
 
 /* Return whether an expression is the start, end or time of the window. */
 bool live_is_window_column(const struct live_plan *plan, const struct sql_expr *expr);
-/* Return the value that such a column has in the window from `start` to `end`. */
+/* Return the value of a window column for the window from `start` to `end`. */
 int64_t live_window_time(
     const struct live_plan *plan, const struct sql_expr *column, int64_t start, int64_t end);
 

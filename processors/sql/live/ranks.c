@@ -49,7 +49,7 @@ void live_rank_row(struct live_task *task, int64_t start, mr_buf name, struct li
     ret->exists = !task->frame.failed;
 }
 
-/* Note that the rows of a partition have changed. `key` is that of one of them. */
+/* Mark a partition as changed. `key` is the ROW_RANKED key of one of its rows. */
 static void touch(struct live_task *task, struct bytes key)
 {
     struct bytes partition = bytes_of(key.data + KEY_PREFIX, be_get32(key.data + KEY_PREFIX - 4)),

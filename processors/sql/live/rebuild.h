@@ -4,8 +4,9 @@
 
 #include "processors/sql/live/script.h"
 
-/* Append the last query of a valid script, which is a CREATE ... AS SELECT, with another name, and
- * with another topic if it names one; and the statement that lets it replace the running query. */
+/* Append the statements that rebuild a query beside the running one. The first is the valid
+ * script's last query, a CREATE ... AS SELECT, with a new name and, if it names a topic, a new
+ * topic. The second lets the new query replace the running one. */
 void live_rebuild_write(struct out *out, const struct sql_script *script);
 
 #endif

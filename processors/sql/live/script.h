@@ -2,8 +2,8 @@
  * script.h - a self-contained text of several statements: it declares everything that its queries
  * read.
  *
- * The broker makes such a script of each continuous query and the declarations that it needs.
- * People can write one, too: `millrace process load FILE.sql` runs its queries.
+ * For each continuous query, the broker builds a script from the query and the declarations that it
+ * needs. Users can write scripts too: `millrace process load FILE.sql` runs its queries.
  */
 #ifndef SQL_SCRIPT_H
 #define SQL_SCRIPT_H
@@ -23,8 +23,8 @@ struct sql_script {
     struct sql_prepared prepared;
 };
 
-/* Read a script. Returns 0 or -EINVAL. In both cases, the caller frees it with sql_script_done. The
- * place in `error` is one in script->text. */
+/* Read a script. Returns 0 or -EINVAL. In both cases, the caller calls sql_script_done. The
+ * position in `error` refers to script->text. */
 int sql_script_read(
     struct sql_script *script, struct bytes text, struct sql_error *error) MUST_CHECK;
 void sql_script_done(struct sql_script *script);

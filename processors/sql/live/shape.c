@@ -33,13 +33,13 @@ static void write_column(struct out *out, const struct sql_expr *expr)
     }
 }
 
-/* Write a constant. A text can't contain a newline, which ends a line of the shape. */
+/* Write a constant. Texts are written in hex, because a newline would end the shape's line. */
 static void write_constant(struct out *out, struct sql_value value)
 {
     if (value.tag == VALUE_TEXT) {
         for (uint32_t i = 0; i < value.n; i++)
             out_printf(out, "%02x", (uint8_t)value.p[i]);
-    } else if (value.tag != VALUE_NULL) { /* a DOUBLE has the same bits */
+    } else if (value.tag != VALUE_NULL) { /* a DOUBLE is written as its bits */
         out_printf(out, "%lld", (long long)value.i);
     }
 }
@@ -82,7 +82,7 @@ static void write_relations(struct out *out, const struct live_query *query)
             write_expr(out, from->expr);
         if (from->on && conditions)
             write_expr(out, from->on);
-        /* The rows of streams that wait for a partner have the columns of the query. */
+        /* The stored rows of a stream join contain the used columns, so these are in the shape. */
         for (size_t j = 0; from->relation && query->stream_part && j < sql_from_width(from); j++) {
             if (!from->used[j])
                 continue;
@@ -164,7 +164,7 @@ void live_shape_write(struct out *out, const struct live_query *query)
         write_expr(out, plan->query->aggregates[i]);
         out_text(out, "\n");
     }
-    /* Only what was added to a group can be retracted from it. */
+    /* Forbid added aggregates here: they would retract rows that they never counted. */
     if (plan->retracts || !plan->query->aggregate_count)
         out_text(out, AGGREGATES "\tend\n");
 }

@@ -3,9 +3,9 @@
  * not misread it.
  *
  * The shape is a text with a line for each part of the query that determines its state: a name such
- * as GROUP BY, a tab, and the content of this part. The aggregates come last. A query can continue
- * with the state of another one if both shapes are equal, or if it has further aggregates at the
- * end: these begin with the next record.
+ * as GROUP BY, a tab, and the content of this part. The aggregates come last. A new query can reuse
+ * the old query's state if the shapes are equal, or if it only adds aggregates at the end. The
+ * added aggregates start with the next record.
  */
 #ifndef SQL_LIVE_SHAPE_H
 #define SQL_LIVE_SHAPE_H
@@ -14,8 +14,8 @@
 
 /* Append the shape of a query. */
 void live_shape_write(struct out *out, const struct live_query *query);
-/* Compare the shape of a query with that of the query before it. Returns true if it can continue;
- * otherwise *ret_part is the name of the first part that differs. */
+/* Return whether a query with `shape` can reuse the state of a query with the shape `before`. If
+ * not, sets *ret_part to the name of the first part that differs. */
 bool live_shape_continues(struct bytes shape, struct bytes before, struct bytes *ret_part);
 
 #endif

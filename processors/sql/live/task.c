@@ -12,8 +12,8 @@
 
 /* ---- instances ------------------------------------------------------------------------------- */
 
-/* Warn of `retention` in a file of queries. The broker applies it when it executes a statement, but
- * a processor can't declare it for its output. */
+/* Warn that `retention` has no effect in a file of queries. The broker applies it only when it
+ * executes a statement. A processor can't declare a retention for its output. */
 static void warn_of_retention(mr_task *t, const struct sql_statement *statement)
 {
     if (sql_property(statement, "retention").data && !t->h->conf_str(t, SQL_MODULE_KEY).n)
@@ -122,8 +122,8 @@ int live_unread(struct live_task *task, const struct sql_reader *reader)
     return task->task->h->fail(task->task, MR_RETRY, reader->error);
 }
 
-/* Write the key of the row of a table whose only key column is NULL. The key can't be a text such
- * as "", which is the key of another row. */
+/* Write {"name":null} as the key of a table row whose only key column is NULL. A plain text such as
+ * "" can't be used, because it could be the key of another row. */
 static void write_null_key(struct live_task *task)
 {
     task->key.len = 0;
@@ -158,7 +158,7 @@ static bool writes_table(const struct live_query *query)
     return query->output && query->output->kind == RELATION_TABLE;
 }
 
-/* Keep the key of the current record, or that of the row of the first table. */
+/* Copy the input's key to task->key, and return whether it is not null. */
 static bool copy_key(struct live_task *task)
 {
     const mr_rec *r = task->current;
@@ -279,7 +279,7 @@ int64_t live_result_time(const struct live_task *task, const mr_window *window)
     return task->newest ? task->newest : INT64_MIN;
 }
 
-/* Find the time of the record. If it is one of its columns, set it for the engine, too. */
+/* Set task->time to the record's time. If a column holds the time, also pass it to the engine. */
 static int set_time(struct live_task *task, size_t part)
 {
     int64_t offset_ms = task->query->plan.offset_ms;

@@ -1,8 +1,8 @@
 /*
  * task.h - runs a continuous query as a processor: the callbacks of processor.h.
  *
- * The way of a record: live_batch reads its columns, live_join (join.c) combines them with the rows
- * of other relations, and live_sink writes the result or adds it to the stores.
+ * For each record, live_batch reads its columns. live_join (join.c) combines them with the rows of
+ * other relations. live_sink then writes the result or adds it to the stores.
  */
 #ifndef SQL_TASK_H
 #define SQL_TASK_H
@@ -35,19 +35,19 @@ enum live_row {
 struct live_part {
     const struct sql_from *from;
     int input; /* index of its input; -1: it has none */
-    int store; /* a table: its rows. A stream that is joined: its records, see join.c */
-    /* The conditions column = value that ON has, as pairs: `own` uses this relation, and `others`
-     * the relations before it. */
+    int store; /* holds a table's rows, or a joined stream's records; see join.c */
+    /* The equality conditions of ON, as pairs own[i] = others[i]. own[i] uses this relation, and
+     * others[i] uses the relations before it. */
     struct sql_expr **own, **others;
     size_t equal_count;
     struct sql_expr *rest; /* the other conditions of ON; or NULL */
-    bool event_time;       /* the time of its records is one of their columns */
+    bool event_time;       /* the record's time is taken from a column */
     /* For streams with an inner join: the conditions of WHERE on this relation alone */
     struct sql_expr **filters;
     size_t filter_count;
 };
 
-/* A query as a processor. The same for all of its tasks; it does not change. */
+/* A query as a processor. All of its tasks share this struct, which never changes. */
 struct live_query {
     struct live_plan plan;
     struct live_part parts[LIVE_PARTS_MAX];
@@ -55,9 +55,9 @@ struct live_query {
     int group_store;  /* the groups, or the lists of ROW_NUMBER */
     int value_store;  /* the values of windows: see values.c */
     int state_store;  /* see enum live_row */
-    bool keeps_shown; /* it has rows of the kind ROW_SHOWN */
-    /* The stream that is joined to the first one; 0: none. Its records and those of the first one
-     * are matched by their times: the second may be up to before_ms older and after_ms newer. */
+    bool keeps_shown; /* the state store has ROW_SHOWN rows */
+    /* Index of the stream that is joined to the first one; 0: none. A record of this stream matches
+     * a record of the first stream if it is at most before_ms older or after_ms newer. */
     size_t stream_part;
     int64_t before_ms, after_ms, join_grace_ms;
     enum sql_misfit on_error;
@@ -74,19 +74,19 @@ struct live_change {
         bool exists;
         bool has_key;
         struct out key, value;
-    } rows[2]; /* its result before the change, and after it */
+    } rows[2]; /* the result of row `first` before and after the change */
 };
 
 struct live_task {
     const struct live_query *query;
     mr_task *task;
     struct sql_frame frame;
-    struct sql_reader readers[LIVE_PARTS_MAX]; /* of the parts that are relations */
+    struct sql_reader readers[LIVE_PARTS_MAX]; /* one for each part that is a relation */
     struct sql_value unnested[LIVE_PARTS_MAX][2];
     struct sql_value record[3]; /* time, partition and offset of the current record */
-    int64_t time;               /* of the current record */
+    int64_t time;               /* time of the current record */
     int64_t newest;             /* the greatest time that this task has seen; 0: none */
-    int64_t row_ts;             /* of the joined row; INT64_MIN: that of the record */
+    int64_t row_ts;             /* time of the joined row; INT64_MIN: use the record's time */
     const mr_rec *current;
     struct live_change change;
     struct out touched; /* see ranks.c */
@@ -110,35 +110,35 @@ int live_migrate(mr_task *t, uint16_t store, const mr_store_decl *old, mr_rows *
 
 /* ---- for the files of this folder ------------------------------------------------------------ */
 
-/* Check once that the state belongs to this query, and with `keeps` store the shape of the
- * query. */
+/* Check that the stored state belongs to this query, and return a verdict (MR_OK or MR_FATAL). If
+ * `keeps` is set, also store the query's shape, and skip the check from then on. */
 int live_check_state(struct live_task *task, bool keeps);
-/* Return the next row of a window. At the end, or if the state belongs to another query, return
- * NULL and set the verdict. */
+/* Return the next row of a window, or NULL at the end. If the state belongs to another query,
+ * return NULL and set *ret_verdict. */
 const mr_row *live_next_row(struct live_task *task, mr_rows *rows, int *ret_verdict);
 /* Begin the accumulator of a row: see accumulator.c. */
 void live_acc_begin(struct live_task *task);
 /* Compute the values of the aggregates. Returns false if the accumulator is damaged. */
 bool live_acc_read(struct live_task *task, struct bytes accumulator);
-/* Return the verdict for a record that does not fit. */
+/* Handle a record that can't be read or computed, as on_error says. Returns the MR_* verdict. */
 int live_misfit(struct live_task *task, const char *reason);
-/* Return the verdict for a record that was not read. If a schema registry does not answer, the
- * engine tries the record again later. Reading may wait for it, because no event loop runs on this
- * thread. */
+/* Return the MR_* verdict after sql_reader_read has failed. If a schema registry does not answer,
+ * the engine retries the record later. Reading may block on the registry, because this thread runs
+ * no event loop. */
 int live_unread(struct live_task *task, const struct sql_reader *reader);
 /* Combine the current row with the relations from `part` on, and pass each result to live_sink. */
 int live_join(struct live_task *task, size_t part);
-/* Return the time of a row that the engine reports: the end of its window, or without windows the
- * time of the newest record. INT64_MIN: the current time. */
+/* Return the timestamp for a row that the engine reports. This is the end of its window or, without
+ * windows, the time of the newest record. INT64_MIN means the current time. */
 int64_t live_result_time(const struct live_task *task, const mr_window *window);
 /* Add the row of the frame to the result, if it passes WHERE. */
 int live_sink(struct live_task *task);
 /* Compute the result row of the frame. */
 void live_compute(struct live_task *task);
-/* Write the result row to task->key and task->value. See live_write. Returns false, with the reason
- * in the frame, if a value can't be computed or written. */
+/* Encode the result row into task->key and task->value. The parameters are those of live_write. If
+ * a value can't be computed or encoded, returns false and leaves the reason in the frame. */
 bool live_format(struct live_task *task, int64_t rank, bool deletes, bool *ret_has_key);
-/* Emit a record. NULL: its key or value is null. */
+/* Emit a record. Pass NULL for a null key or a null value. */
 void live_emit(struct live_task *task, const struct out *key, const struct out *value, int64_t ts);
 /* Write the result row. `rank` is that of ROW_NUMBER, or 0. `deletes`: write a null value, because
  * the row is no longer part of the result. `ts`: its time, or INT64_MIN for the current one. */
@@ -148,16 +148,16 @@ int live_group_shows(
     struct live_task *task, const mr_window *window, const mr_row *row, bool *ret_shows);
 /* Set the values of a group from a row of the window store. Returns false if the row is damaged. */
 bool live_read_group(struct live_task *task, const mr_window *window, const mr_row *row);
-/* GROUP BY: see groups.c. Add the row of the frame to its group. */
+/* Add the frame's row to its GROUP BY group. See groups.c. */
 int live_group_add(struct live_task *task);
-/* The values of groups: see values.c. Add those of the row whose group is task->key, and change its
- * accumulator accordingly. */
+/* Store the values of the current row for the group task->key, and update the row's accumulator
+ * accordingly. See values.c. */
 void live_values_add(struct live_task *task);
-/* Set the aggregates that are computed from values. */
+/* Compute the aggregates that depend on the group's stored values. */
 void live_values_read(struct live_task *task, const mr_window *window, struct bytes group);
 /* Process new values of a window. */
 int live_values_report(struct live_task *task, const mr_window *window, mr_rows *rows);
-/* Changes of tables: see changes.c. Process a record of a table. */
+/* Process a record that changes a table. See changes.c. */
 int live_change(struct live_task *task, const mr_rec *r, size_t part);
 /* Buffer the result row until it is known whether it has changed. */
 int live_change_keep(struct live_task *task);
@@ -165,34 +165,35 @@ int live_change_keep(struct live_task *task);
 int live_change_misfit(struct live_task *task, const char *reason);
 /* Return the row of a table with the key task->key, and record the look-up in ROW_LOOKUP. */
 mr_buf live_change_look_up(struct live_task *task, size_t part);
-/* ROW_NUMBER: see top.c. Add a row of SINK_TOP to its list, and report lists that have changed. */
+/* For ROW_NUMBER (top.c): add a row to its top-N list, report changed lists, and merge lists. */
 int live_top_add(struct live_task *task);
 int live_top_report(struct live_task *task, const mr_window *window, mr_rows *rows);
 int live_top_merge(mr_acc *to, mr_buf other) MR_CB;
-/* Append the entry of the row in task->results. `position`: the time, partition and offset of its
- * record; NULL: the entry has only the row, because its key has the order. */
+/* Append a top-N list entry for the row in task->results. `position` is the time, partition and
+ * offset of its record. If it is NULL, the entry has only the row, and the store's key gives the
+ * order. */
 void live_top_entry(struct live_task *task, const struct sql_value position[3], struct out *to);
 /* Emit the ranks of a list whose rows have changed. */
 int live_top_list(struct live_task *task, const mr_window *window, const mr_row *row);
-/* ROW_NUMBER over rows that change: see ranks.c. Compute the sort key of the row in task->results.
- * `start`: that of its window, or 0. */
+/* Compute the sort key of the row in task->results, for ROW_NUMBER over rows that can change
+ * (ranks.c). `start` is the start of the row's window, or 0. */
 void live_rank_row(struct live_task *task, int64_t start, mr_buf name, struct live_change_row *ret);
-/* Store a row under its new sort key, or remove it. */
+/* Store a row under its new sort key. If row->exists is false, remove the row. */
 void live_rank_move(
     struct live_task *task, int64_t start, mr_buf name, const struct live_change_row *row);
-/* Emit the ranks of a window whose rows have changed. NULL: there are no windows. */
+/* Emit the ranks whose rows have changed. `window` is NULL if the query has no windows. */
 int live_rank_report(struct live_task *task, const mr_window *window);
 /* Delete rows of a window that has closed. */
 int live_rank_clean(struct live_task *task, const mr_timer *timer);
 int live_rank_groups(struct live_task *task, const mr_window *window, mr_rows *rows);
 /* Compute the top N of groups that are reported once, by EMIT FINAL. */
 int live_top_choose(struct live_task *task, const mr_window *window, mr_rows *rows);
-/* Store the record of a stream, and join it with the stored records of the other one. `part` is the
- * stream of the record. */
+/* Store the current record of the stream `part`, and join it with the stored records of the other
+ * stream. */
 int live_join_streams(struct live_task *task, size_t part);
 
-/* Return whether the last row of a window was taken. `count`: rows->n when the call began. The
- * engine lowers it if the write batch is full, and then calls again. */
+/* Return whether the last row of a window was taken. `count` is rows->n at the start of the
+ * callback. The engine lowers rows->n if the write batch is full, and then calls again. */
 static inline bool live_rows_end(const mr_rows *rows, uint32_t count)
 {
     return rows->flags & MR_ROWS_LAST && rows->next == count;
@@ -210,7 +211,7 @@ static inline mr_buf live_row_get(struct live_task *task, const struct out *key)
     const mr_buf bytes = { (const char *)key->data, key->len };
     return mr_get(task->task, (uint16_t)task->query->state_store, bytes);
 }
-/* Set such a row, or delete it if the value is null. */
+/* Set a row of the store `state`, or delete it if the value is null. */
 static inline void live_row_put(struct live_task *task, const struct out *key, mr_buf value)
 {
     const mr_buf bytes = { (const char *)key->data, key->len };
@@ -220,7 +221,7 @@ static inline void live_row_put(struct live_task *task, const struct out *key, m
 static inline void live_row_end(struct out *key, const struct out *prefix)
 {
     size_t len = prefix->len;
-    while (prefix->data[len - 1] == UINT8_MAX) /* the first byte is an enum live_row */
+    while (prefix->data[len - 1] == UINT8_MAX) /* ends at the first byte, an enum live_row */
         len--;
     key->len = 0;
     memcpy(out_add(key, len), prefix->data, len);

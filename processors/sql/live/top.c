@@ -101,7 +101,7 @@ int live_top_merge(mr_acc *to, mr_buf other)
     struct sql_entries entries = { (const uint8_t *)other.p, (const uint8_t *)other.p + other.n };
     struct out merged = { 0 };
     struct bytes entry;
-    if (sql_next_entry(&entries, &entry) && entries.at == entries.end) { /* that of a new row */
+    if (sql_next_entry(&entries, &entry) && entries.at == entries.end) { /* a single new row */
         insert(to, other, entry, query->plan.top.limit);
         return MR_OK;
     }

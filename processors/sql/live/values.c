@@ -28,7 +28,7 @@ enum {
 
 /* ---- planning -------------------------------------------------------------------------------- */
 
-/* Return COUNT(x) with the arguments of another aggregate. */
+/* Return a copy of an aggregate call, changed to COUNT. */
 static const struct sql_expr *count_of(struct arena *arena, const struct sql_expr *expr)
 {
     struct sql_expr *count = sql_new(arena, sizeof(*count));
@@ -139,7 +139,7 @@ static bool count_value(struct live_task *task, const struct out *key)
     uint64_t count = before.n == 8 ? be_get64(before.p) : 0;
     uint8_t value[8];
     if (!task->query->plan.retracts && count)
-        return false; /* a stream retracts no values, so they are not counted */
+        return false; /* streams never retract, so presence is enough */
     count = task->removes ? count - 1 : count + 1;
     be_put64(value, count);
     live_row_put(task, key, count ? mr_bytes(value, 8) : mr_bytes(NULL, 0));

@@ -78,7 +78,7 @@ void sql_cell_add(
         int order = first ? 0 : value_compare(value, best);
         bool better = aggregate->expr->aggregate == AGGREGATE_MIN ? order < 0 : order > 0;
         if (first || better)
-            cell->i = value.i; /* or the same bits of a DOUBLE */
+            cell->i = value.i; /* also copies the bits of a DOUBLE */
         break;
     }
     case AGGREGATE_NONE:
@@ -248,7 +248,7 @@ size_t sql_accumulators_merge(
         return 0;
     struct sql_cell cells[2][16];
     for (size_t i = 0; i < aggregates->count;
-         i += 16) { /* the memory may not be aligned for them */
+         i += 16) { /* copy the cells, because the memory may not be aligned */
         size_t some = aggregates->count - i < 16 ? aggregates->count - i : 16;
         const struct sql_aggregates part = { aggregates->items + i, some, false };
         memcpy(cells[0], (char *)to + i * sizeof(struct sql_cell), some * sizeof(struct sql_cell));

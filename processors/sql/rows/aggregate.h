@@ -1,10 +1,10 @@
 /*
- * aggregate.h - the accumulators of a group: what its aggregates have seen so far.
+ * aggregate.h - accumulators, which hold the intermediate state of a group's aggregates.
  *
- * An accumulator has a cell for each aggregate. Aggregates that keep several values (MIN of a text,
- * TOPK, COLLECT_LIST, anything DISTINCT) also have a list of them after the cells. Accumulators can
- * be merged in any order, and the result is the same. Sums of DOUBLE are kept with twice the
- * precision, so their order has practically no influence either.
+ * An accumulator has a fixed-size cell for each aggregate. Aggregates that keep several values (MIN
+ * of a text, TOPK, COLLECT_LIST, anything DISTINCT) also have a list of values after the cells.
+ * Accumulators can be merged in any order, and the result is the same. Sums of DOUBLE are kept with
+ * twice the precision, so their order has practically no influence either.
  */
 #ifndef SQL_AGGREGATE_H
 #define SQL_AGGREGATE_H
@@ -12,11 +12,11 @@
 #include "processors/sql/language/eval.h"
 
 struct sql_cell {
-    int64_t count; /* of the values that are not NULL */
+    int64_t count; /* number of values that are not NULL */
     union {
         sql_wide sum;
         struct {
-            double high, low; /* of a sum of DOUBLE */
+            double high, low; /* a sum of DOUBLE, and its rounding error */
         };
         int64_t i;
         double d;
@@ -29,8 +29,8 @@ enum sql_list_kind {
     LIST_NONE, /* the cell has everything */
     LIST_ALL,
     LIST_DISTINCT,
-    LIST_LEAST,    /* one value */
-    LIST_GREATEST, /* `limit` values */
+    LIST_LEAST,    /* the smallest value */
+    LIST_GREATEST, /* the `limit` greatest values */
 };
 
 struct sql_aggregate {
@@ -63,27 +63,26 @@ void sql_cell_add(
     const struct sql_aggregate *aggregate, struct sql_cell *cell, struct sql_value value);
 void sql_cells_merge(
     const struct sql_aggregates *aggregates, struct sql_cell *to, const struct sql_cell *from);
-/* Append the entry that the row adds to the list of an aggregate. Entries are ordered by their
- * bytes. Returns false if there is none. `record` says which record it is: its time, partition and
- * offset. */
+/* Append the entry that the frame's row adds to an aggregate's list. Entries sort by their bytes.
+ * Returns false if the row adds no entry. `record` is the record's time, partition and offset. */
 bool sql_list_entry(const struct sql_aggregate *aggregate, struct sql_frame *frame,
     const struct sql_value record[3], struct out *entry);
-/* The same for an argument that is already computed. */
+/* Like sql_list_entry, for an argument that is already computed. */
 bool sql_value_entry(const struct sql_aggregate *aggregate, struct sql_value value,
     const struct sql_value record[3], struct out *entry);
 
 /* Append the accumulator of one row. */
 void sql_accumulate(const struct sql_aggregates *aggregates, struct sql_frame *frame,
     const struct sql_value record[3], struct out *accumulator);
-/* Merge another accumulator into the one at `to`. There is room for both. Returns the new length,
- * or 0 if one is damaged. */
+/* Merge `other` into the accumulator at `to`, which must have room for both. Returns the new
+ * length, or 0 if either accumulator is damaged. */
 size_t sql_accumulators_merge(
     const struct sql_aggregates *aggregates, void *to, size_t len, struct bytes other);
 /* Compute the values of the aggregates. */
 void sql_accumulator_values(const struct sql_aggregates *aggregates, struct bytes accumulator,
     struct sql_frame *frame, struct sql_value *ret);
 
-/* Visits the entries of a list, as they are in an accumulator. */
+/* An iterator over the entries of a list in an accumulator. */
 struct sql_entries {
     const uint8_t *at, *end;
 };

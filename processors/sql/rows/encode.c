@@ -21,14 +21,13 @@ enum {
 
 struct sql_encoder {
     const struct sql_relation *relation; /* NULL: write JSON */
-    const struct sql_column *columns;    /* of the rows */
+    const struct sql_column *columns;    /* the columns of the input rows */
     size_t count;
     const struct registry_schema *registered; /* see sql_encoder_open; or NULL */
-    const struct protobuf_message *message;   /* of `registered` */
-    int32_t *sources; /* of each column of the relation that is in the value: its index in a row */
+    const struct protobuf_message *message;   /* the Protobuf message in `registered` */
+    int32_t *sources; /* for each value column of the relation: its index in a row */
     struct out json;
-    /* Of JSON rows: what comes before each value, such as `,"name":`, and where it ends in
-     * `heads`. */
+    /* For JSON: the text before each value, such as `,"name":`. ends[i] is where text i ends. */
     struct out heads;
     size_t *ends;
 };

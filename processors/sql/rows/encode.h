@@ -15,18 +15,18 @@
 
 struct sql_encoder;
 
-/* Create an encoder for rows with `columns`. They are matched with those of the relation by name;
- * one that the relation does not have, or reads from the key, is left out. `relation` can be NULL,
- * for JSON. Both must outlive the encoder. */
+/* Create an encoder for rows with `columns`. They are matched with the relation's columns by name.
+ * A column is left out if the relation lacks it or reads it from the key. If `relation` is NULL,
+ * rows are written as JSON. `relation` and `columns` must outlive the encoder. */
 struct sql_encoder *sql_encoder_create(
     const struct sql_relation *relation, const struct sql_column *columns, size_t count);
-/* Find the schema of the records, before the first row. If the relation has a registry, this can
- * take a while: see sql_written_schema, whose errors it returns. */
+/* Find the schema of the records; call this before the first row. With a registry this can block,
+ * and returns the errors of sql_written_schema. */
 int sql_encoder_open(struct sql_encoder *encoder, char *error, size_t error_size) MUST_CHECK;
-/* Accepts NULL. */
+/* Free the encoder, which may be NULL. */
 void sql_encoder_destroy(struct sql_encoder *encoder);
-/* Append a row. Returns 0; 1 if the value of the record is null; -EINVAL, with a message in
- * `error`, if it does not fit the schema; -ENOMEM. */
+/* Append a row as the value of a record. Returns 0 on success, and 1 if the value is null. Errors
+ * are -ENOMEM, and -EINVAL with a message in `error` if the row does not fit the schema. */
 int sql_encode(struct sql_encoder *encoder, const struct sql_value *values, struct out *out,
     char *error, size_t error_size) MUST_CHECK;
 /* Check that rows with `columns` can be written. Returns false after an error, at `place`. */

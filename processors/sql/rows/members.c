@@ -110,9 +110,9 @@ static void add_follower(struct member_head *before, size_t index)
     before->followers[slot] = (uint8_t)index;
 }
 
-/* Parse the text at *position, which follows the value of the head `before`, and move the position
- * to its end. Returns its head; the others may have moved. Returns NULL, with the outcome, if it is
- * no head. */
+/* Parse the head at *position, which follows the value of the head `before`, and advance *position.
+ * Returns the head. This can reallocate members->heads. If the text is not a head, returns NULL and
+ * sets *ret_outcome. */
 static struct member_head *parse_head(struct sql_members *members, struct bytes json, size_t before,
     size_t *position, enum members_outcome *ret_outcome)
 {
@@ -173,7 +173,7 @@ static inline unsigned count_digits(uint64_t word)
     return others ? (unsigned)__builtin_ctzll(others) / 8 : 8;
 }
 
-/* Return the number that the first 1 to 8 bytes of a word are. */
+/* Convert the first `count` digits of a word to a number. `count` is 1 to 8. */
 static inline uint64_t digits_value(uint64_t word, unsigned count)
 {
     word = word << (64 - 8 * count) & UINT64_C(0x0f0f0f0f0f0f0f0f);
@@ -182,9 +182,9 @@ static inline uint64_t digits_value(uint64_t word, unsigned count)
     return (word * 10000 + (word >> 32)) & UINT32_MAX;
 }
 
-/* Read a value of a common form: an ASCII string without escapes for a VARCHAR, or up to 16 digits
- * for a BIGINT. `at` is its position in the copy, and `original` that in the object. Returns its
- * length, or 0 if it has another form. */
+/* Fast path: read an ASCII string without escapes for a VARCHAR, or up to 16 digits for a BIGINT.
+ * `at` points into the padded copy, and `original` to the same place in the object. Returns the
+ * value's length, or 0 if it has another form. */
 static inline size_t read_common(const struct member_head *head, const uint8_t *at,
     const uint8_t *original, struct sql_value *values)
 {

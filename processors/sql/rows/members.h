@@ -1,9 +1,9 @@
 /*
  * members.h - reads the members of JSON objects to the columns of a relation.
  *
- * Most objects of a topic have the same members in the same order. So the reader remembers the
- * heads that it has seen, and which of them follow each other. A head is all text between two
- * values, such as `, "name": `. A head that is expected costs one comparison.
+ * Most objects of a topic have the same members in the same order. The text between two values,
+ * such as `, "name": `, is called a head. The reader caches the heads that it has seen, and which
+ * heads follow each other. A correctly predicted head costs only one comparison.
  */
 #ifndef SQL_MEMBERS_H
 #define SQL_MEMBERS_H
@@ -12,8 +12,8 @@
 #include "processors/sql/language/relation.h"
 
 enum {
-    MEMBERS_HEADS_MAX = 128, /* further heads are parsed each time */
-    MEMBERS_HEAD_SIZE = 48,  /* and so are longer ones */
+    MEMBERS_HEADS_MAX = 128, /* heads beyond this number are not cached */
+    MEMBERS_HEAD_SIZE = 48,  /* longer heads are not cached */
 };
 
 struct sql_members {

@@ -1,9 +1,9 @@
 /*
  * reader.h - reads the columns of a relation from the records of its topic.
  *
- * Only the columns that a query uses are read. A record fits if each of them has a value of its
- * type, or none. So the result of a query does not depend on the order in which its parts are
- * computed.
+ * Only the columns that a query uses are read. A record fits if each used column is missing or has
+ * a value of its declared type. This is checked up front, so a query's result does not depend on
+ * the order of evaluation.
  */
 #ifndef SQL_READER_H
 #define SQL_READER_H
@@ -25,28 +25,28 @@ struct sql_record {
 struct sql_reader {
     const struct sql_relation *relation;
     const bool *used;
-    /* of the declared columns, the pseudo columns, and those of a window, which the caller sets */
+    /* the declared columns, the pseudo columns, and the window columns (set by the caller) */
     struct sql_value *values;
     bool needs_value, needs_key, needs_headers;
     struct sql_members members, key_members;
-    bool *fields;         /* of FORMAT_AVRO: which are needed; NULL: all */
+    bool *fields;         /* for FORMAT_AVRO: the needed fields; NULL: all */
     struct out converted; /* a value of FORMAT_AVRO or FORMAT_PROTOBUF as JSON */
     int status; /* 0, or why the query can't go on, such as -EIO if a registry does not answer */
     char error[200];
 };
 
-/* Initialize a reader for the columns with used[i]. Both arguments must outlive it. */
+/* Initialize a reader for the columns marked in `used`. `relation` and `used` must outlive it. */
 void sql_reader_init(
     struct sql_reader *reader, const struct sql_relation *relation, const bool *used);
 void sql_reader_done(struct sql_reader *reader);
-/* Read a record to `values`, which then point into the record, into `scratch` or, until the next
- * call, into the reader. Returns false, with a reason in `error`, if it does not fit, and also if
- * `status` is set. */
+/* Read a record into reader->values. The values point into the record, into `scratch`, or into the
+ * reader until the next call. Returns false with a reason in reader->error if the record does not
+ * fit, or if reader->status is set. */
 bool sql_reader_read(
     struct sql_reader *reader, const struct sql_record *record, struct sql_scratch *scratch);
 
-/* Split a line of a delimited text into cells, as RFC 4180 describes it. Returns the next cell, and
- * removes it from `line`; *ret_quoted says whether it was in quotes. Returns false at the end. */
+/* Splits a line into cells, as in RFC 4180. sql_next_cell removes the next cell from `line`, and
+ * returns false at the end. It sets *ret_quoted if the cell was in quotes. */
 struct sql_cells {
     struct bytes line;
     uint8_t delimiter;

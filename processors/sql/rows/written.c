@@ -50,8 +50,8 @@ static bool is_written(void *context, struct bytes name)
     return false;
 }
 
-/* Return whether a field with this type can have the values of a column: sql_schema_write gives
- * some columns other types, which have the same JSON. */
+/* Return whether a schema field of this type can hold a column's values. sql_schema_write maps some
+ * column types to other types with the same JSON form, so these fit too. */
 static bool type_fits(struct sql_type field, struct sql_type column, bool protobuf)
 {
     return sql_type_equal(field, column) ||

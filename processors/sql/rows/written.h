@@ -22,16 +22,16 @@ static inline bool sql_registry_writes(const struct sql_relation *relation)
     return relation->schema.registry && (relation->schema.id < 0 || !relation->schema.text.data);
 }
 
-/* Return the schema, which the relation keeps after the first call. That one can take several times
- * REGISTRY_TIMEOUT_MS, so do not make it on the loop's thread. Returns 0 or the errors of
- * registry_register, with a message in `error`. */
+/* Return the schema for writing. The relation caches it. The first call can block for several times
+ * REGISTRY_TIMEOUT_MS, so do not make it on the loop's thread. Returns 0, or an error of
+ * registry_register with a message in `error`. */
 int sql_written_schema(const struct sql_relation *relation, const struct registry_schema **ret,
     char *error, size_t error_size) MUST_CHECK;
 /* Return the message of a Protobuf schema that the relation names, by default the first one; NULL
  * if there is none. */
 const struct protobuf_message *sql_schema_message(
     const struct sql_relation *relation, const struct registry_schema *schema);
-/* Return whether the schema has the format of the relation, or write a message. */
+/* Return whether the schema has the relation's format. If not, write a message to `error`. */
 bool sql_schema_suits(const struct sql_relation *relation, const struct registry_schema *schema,
     char *error, size_t error_size);
 

@@ -152,7 +152,7 @@ static void fail_topic(struct sql_execution *execution, int result)
     mem_free(text);
 }
 
-/* Prepare to fetch the columns. Only with a registry can the topic be missing. */
+/* Prepare to fetch the columns. The topic must exist, unless a registry supplies the schema. */
 static void resolve_topic(struct sql_execution *execution, const struct sql_catalog *catalog)
 {
     const struct sql_statement *statement = execution->statement;
@@ -206,8 +206,8 @@ static void resolve_create(struct sql_execution *execution, const struct sql_cat
     }
 }
 
-/* Translate the place of an error in a completed declaration. Up to the end of its own columns, the
- * statement has the same text. Any later error is shown at its name. */
+/* Map an error position in the completed declaration back to the user's statement. Both texts are
+ * equal up to the end of the user's columns. A later error is shown at the statement's name. */
 static struct sql_place place_in_statement(
     const struct sql_statement *statement, const struct sql_error *error)
 {
@@ -308,7 +308,7 @@ void sql_execution_fetch(
     struct sql_execution *execution, const struct sql_source *source, const atomic_bool *cancel)
 {
     CHECK(execution->state == EXECUTION_FETCH);
-    if (execution->has_script) /* by sql_execution_write */
+    if (execution->has_script) /* only sql_execution_write has set it */
         fetch_schema(execution, cancel);
     else
         fetch_columns(execution, source, cancel);

@@ -1,9 +1,9 @@
 /*
  * execution.h - executes one statement, for the broker and for `millrace sql -b`.
  *
- * The caller supplies a catalog and a source. No function uses both, so those that wait for the
- * source can run on another thread. An execution changes neither: its state says what the caller
- * must do next.
+ * The caller supplies a catalog and a source. No function uses both, so the functions that block on
+ * the source can run on another thread. An execution never modifies the catalog or the source. Its
+ * state says what the caller must do next.
  *
  *     sql_execution_open        parse
  *     sql_execution_resolve     look up the names in the catalog; never uses the source
@@ -22,7 +22,7 @@ enum sql_execution_state {
     /* The caller must execute the statement: it drops an entry, or needs a broker. */
     EXECUTION_CALLER,
     EXECUTION_FAILED,   /* see `status` and `error` */
-    EXECUTION_FETCH,    /* it needs the columns of a topic, or a schema of a registry */
+    EXECUTION_FETCH,    /* call sql_execution_fetch to get a topic's columns or a schema */
     EXECUTION_SELECT,   /* its rows come from an ad-hoc query */
     EXECUTION_DECLARED, /* the caller must put `declaration` into its catalog */
     EXECUTION_ANSWERED, /* the result is `message`, and `rows` if there are `columns` */
@@ -40,16 +40,16 @@ struct sql_execution {
      *     -EIO      the topic, the registry or the catalog can't be read */
     int status;
     struct sql_error error;
-    struct bytes topic;     /* whose records give the columns: FROM TOPIC, DESCRIBE; or null */
-    struct out declaration; /* of a CREATE; for a SELECT, those of all that it reads */
+    struct bytes topic;     /* the topic whose records give the columns, or null */
+    struct out declaration; /* a CREATE's declaration, or those that a SELECT reads */
     bool inferred;          /* the columns of `declaration` were found in records */
     const char *columns;    /* as page.h writes them; or NULL */
     struct out rows, message;
-    struct sql_script script; /* declares what a SELECT reads, or see sql_execution_write */
+    struct sql_script script; /* declares what a SELECT reads or a statement writes */
 
     /* ---- private ---- */
     struct arena arena;
-    char *copy; /* of the text of sql_execution_open */
+    char *copy; /* copy of the text given to sql_execution_open */
     struct sql_query *query;
     struct out properties; /* see sql_infer_properties */
     bool has_topic, has_script;
@@ -57,20 +57,21 @@ struct sql_execution {
 
 /* Parse a statement. The execution keeps a copy of the text. */
 struct sql_execution *sql_execution_open(struct bytes text);
-/* Accepts NULL. Call sql_run_done first. */
+/* Free the execution, which may be NULL. Call sql_run_done first. */
 void sql_execution_close(struct sql_execution *execution);
-/* Execute the statement as far as the catalog is enough. */
+/* Execute the statement as far as is possible with only the catalog. */
 void sql_execution_resolve(struct sql_execution *execution, const struct sql_catalog *catalog);
-/* Read records or ask the registry, and go to the next state. `cancel`: see registry_cancel_by; or
- * NULL. */
+/* Read records or ask the registry, and move to the next state. `cancel` may be NULL; see
+ * registry_cancel_by. */
 void sql_execution_fetch(
     struct sql_execution *execution, const struct sql_source *source, const atomic_bool *cancel);
 /* Bind the query, and set run->query and run->arena. Reads the files that the query names, with
  * run->source. Returns false if the execution has failed. */
 bool sql_execution_bind(struct sql_execution *execution, struct sql_run *run);
-/* Prepare to write records: read the declaration of their stream or table into `script`. If a
- * registry has their schema, go to EXECUTION_FETCH, which leads back to EXECUTION_CALLER. Only the
- * first call has an effect. Returns whether the state is still EXECUTION_CALLER. */
+/* Prepare to write records: read the declaration of the target stream or table into `script`. If
+ * its schema is in a registry, the state becomes EXECUTION_FETCH, and returns to EXECUTION_CALLER
+ * after the fetch. Only the first call has an effect. Returns whether the state is
+ * EXECUTION_CALLER. */
 bool sql_execution_write(struct sql_execution *execution, struct bytes declaration);
 
 #endif

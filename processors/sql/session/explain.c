@@ -176,7 +176,7 @@ static int explain_script(struct bytes text, struct out *rows, struct sql_error 
     return query ? 0 : -EINVAL;
 }
 
-/* Append what it costs to replace the query that runs under this name. */
+/* Append whether the new query can replace the running query of this name and keep its state. */
 static void explain_change(struct out *rows, const struct sql_catalog *catalog,
     const struct sql_statement *statement, struct bytes text)
 {

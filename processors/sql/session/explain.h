@@ -8,7 +8,7 @@
 extern const char sql_explain_columns[];
 /* Append a row, as an element of a JSON array. */
 void sql_explain_step(struct out *rows, const char *format, ...) PRINTF_LIKE(2, 3);
-/* Append the steps of a bound SELECT that ends. */
+/* Append the steps of a bound ad-hoc SELECT. */
 void sql_explain_select(struct out *rows, const struct sql_query *query);
 /* Append the steps of a continuous query, which has this text. Sets `error` if it can't run. */
 void sql_explain_query(struct out *rows, const struct sql_catalog *catalog,

@@ -74,8 +74,8 @@ struct sampling {
     size_t records;
 };
 
-/* Merge the shape of a record with that of the others. One whose strings are not UTF-8 does not fit
- * any columns, so it does not count. */
+/* Merge a record's shape into the common shape. A record with invalid UTF-8 is skipped, because it
+ * would fit no columns. */
 static void add_record(void *context, struct bytes value, int64_t ts)
 {
     struct sampling *sampling = context;

@@ -5,14 +5,14 @@
 #include "processors/sql/adhoc/source.h"
 #include "processors/sql/language/syntax.h"
 
-enum { INFER_RECORDS = 1000 }; /* of each partition, at most */
+enum { INFER_RECORDS = 1000 }; /* limit of records sampled per partition */
 
-/* Call `each` for the values of the newest records of all partitions that are not null. Returns 0,
- * -ENOENT (there is no such topic) or another error of the source. */
+/* Call `each` for the non-null values of the newest records in all partitions. Returns 0, -ENOENT
+ * if there is no such topic, or another error of the source. */
 int sql_each_newest(const struct sql_source *source, struct bytes topic,
     void (*each)(void *context, struct bytes value, int64_t ts), void *context) MUST_CHECK;
-/* Check that a CREATE STREAM name FROM TOPIC can get its columns from JSON records, and append its
- * properties but the topic and the format, each after a comma. Returns false after an error. */
+/* Check that CREATE STREAM name FROM TOPIC can infer its columns from JSON records. Append its
+ * properties except the topic and the format, each after a comma. Returns false on an error. */
 bool sql_infer_properties(
     const struct sql_statement *statement, struct out *ret, struct sql_error *error);
 /* Append the statement that declares a stream over the topic: CREATE STREAM name (columns) WITH

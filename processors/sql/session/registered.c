@@ -45,7 +45,7 @@ struct newest {
     bool found;
     int64_t ts;
     uint32_t id;
-    struct out value; /* after the id */
+    struct out value; /* the record's value after the schema id */
 };
 
 static void compare_record(void *context, struct bytes value, int64_t ts)

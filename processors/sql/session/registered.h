@@ -14,12 +14,13 @@
 #include "processors/sql/adhoc/source.h"
 #include "processors/sql/language/syntax.h"
 
-/* Return whether sql_registered must complete a statement: a CREATE without columns of the values,
- * or with FROM TOPIC, for records with a schema. */
+/* Return whether sql_registered must complete a statement. This is the case for a CREATE whose
+ * records have a schema, if it declares no value columns or has FROM TOPIC. */
 bool sql_is_incomplete(const struct sql_statement *statement);
-/* Append the complete statement. `text` is valid, and has nothing else. `source` has the topic;
- * NULL: it does not exist. `cancel`: see registry_cancel_by; or NULL. This can take several times
- * REGISTRY_TIMEOUT_MS, so do not call it on the loop's thread. Returns false after an error. */
+/* Append the completed statement. `text` must be exactly one valid statement. Pass NULL as `source`
+ * if the topic does not exist. `cancel` may be NULL; see registry_cancel_by. This can block for
+ * several times REGISTRY_TIMEOUT_MS, so do not call it on the loop's thread. Returns false on an
+ * error. */
 bool sql_registered(const struct sql_source *source, struct bytes text, const atomic_bool *cancel,
     struct out *ret, struct sql_error *error);
 

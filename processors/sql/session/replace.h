@@ -4,8 +4,9 @@
 
 #include "processors/sql/catalog/catalog.h"
 
-/* Return the text of a new query. If it names no topic, add the topic of the query that it
- * replaces: after ALTER TABLE ... RENAME, that differs from the name. Free it with mem_free. */
+/* Return the text of a new query; free it with mem_free. If the query names no topic, the replaced
+ * query's topic is added. After ALTER TABLE ... RENAME, that topic differs from the query's
+ * name. */
 char *sql_replace_text(
     const struct sql_catalog *catalog, const struct sql_statement *statement, struct bytes text);
 /* Compare a new query with the one that runs under its name. Returns
