@@ -1,18 +1,19 @@
 /*
  * put_durability.h - lets the puts of a write batch complete without a sync.
  *
- * By default, a write batch with a put completes when it is on stable media. The checkpoint of a
- * stream processor needs this only if the processor's topics do: a power cut loses only the end of
- * the write-ahead log, so the position, the state and the outputs of a step are lost together, and
- * the processor repeats the step.
+ * By default, a write batch with a put completes when it is on stable media. A stream processor
+ * saves its input position and state with puts, and needs a sync only if its topics require one.
+ * This is safe because a power cut loses only the end of the write-ahead log. The position, the
+ * state and the output records are then lost together, and the processor reads the same input
+ * again.
  */
 #ifndef STORAGE_PUT_DURABILITY_H
 #define STORAGE_PUT_DURABILITY_H
 
 #include "storage/storage.h"
 
-/* Set the durability that the puts added so far need before `done` runs. Records that need more
- * still delay the whole write batch. */
+/* Set how durable the puts added so far must be before `done` runs. If the records in the write
+ * batch require more durability, `done` still waits for that. */
 void write_batch_set_put_durability(struct write_batch *writes, enum durability level);
 
 #endif

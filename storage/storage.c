@@ -350,8 +350,8 @@ static bool storage_users_are_idle(const struct storage *storage)
            large_batches_idle(storage) && !storage->backup;
 }
 
-/* Return whether a full disk prevents the last checkpoint. The write-ahead log has all records, and
- * the next start replays them. */
+/* Return whether a full disk prevents the last checkpoint. Closing without it is safe: the
+ * write-ahead log has all records, and the next start replays them. */
 static bool storage_close_is_stuck(const struct storage *storage)
 {
     return writeback_is_stuck(storage) && checkpoint_idle(storage) && removals_idle(storage) &&

@@ -63,7 +63,7 @@ struct storage_config {
     uint64_t disk_free_min;
     uint32_t segment_files_max; /* maximum number of open segment files; default 1000 */
     uint64_t file_size_max;     /* maximum file size (RLIMIT_FSIZE); 0: no limit */
-    uint32_t sync_files_max;    /* a checkpoint that syncs more files calls syncfs; default 32 */
+    uint32_t sync_files_max;    /* with more unsynced files, checkpoints use syncfs; default 32 */
     uint64_t index_bytes_max;   /* maximum memory of segment indexes; default 32 MiB */
     /* a checkpoint starts after this many bytes in the write-ahead log; default 64 MiB */
     uint64_t checkpoint_bytes;
@@ -118,8 +118,9 @@ int storage_open(struct storage **ret_storage, const struct storage_config *conf
  * the disk is full (then the next start replays the write-ahead log), or -EIO if the storage has
  * failed. */
 void storage_close(struct storage *storage, void (*done)(void *context, int status), void *context);
-/* Free everything without writing. Call it after `done` of storage_close. Simulations also call it
- * without storage_close, to simulate a crash. No disk operation or worker job may be running. */
+/* Free the storage without writing anything. Call this after the `done` callback of storage_close
+ * has run. Simulations also call it without storage_close, to simulate a crash. Requires that no
+ * disk operation and no worker job is running. */
 void storage_destroy(struct storage *storage);
 /* Write all commits of this loop iteration together to the write-ahead log, and continue background
  * work. Call this at the end of each iteration, after all its events. */
@@ -138,9 +139,9 @@ int64_t storage_age_ms(struct storage *storage, int64_t time_ms);
 
 /* ---- topics and logs ------------------------------------------------------------------------- */
 
-/* A topic. A deleted topic stays in memory until the end of the loop iteration, or longer if a
- * caller holds it (topic_hold) or if write batches or reads of its logs are not complete. To keep a
- * pointer to a topic or its logs across iterations, call topic_hold. */
+/* A topic. A deleted topic stays in memory at least until the end of the loop iteration. It stays
+ * longer while a write batch or a read uses one of its logs. To keep a pointer to a topic or its
+ * logs across iterations, call topic_hold. */
 struct topic {
     struct list link;                /* private to storage */
     struct tree_node by_name, by_id; /* private to storage */
@@ -202,10 +203,10 @@ uint64_t log_bytes_from(const struct log *log, int64_t offset);
 
 /* ---- waiting --------------------------------------------------------------------------------- */
 
-/* Calls `wake` when the log's high watermark, last stable offset or start offset has moved, or when
- * the log was deleted (log->topic->deleted). The caller owns the struct. `wake` runs at most once
- * per loop iteration. It may add and remove waiters, and must remove its own waiter if the log was
- * deleted. */
+/* Waits for a change of a log. `wake` is called when the log's high watermark, last stable offset
+ * or start offset has moved, and when the log was deleted (log->topic->deleted). The caller owns
+ * the struct. `wake` runs at most once per loop iteration, and may add and remove waiters. If the
+ * log was deleted, `wake` must remove the waiter that it was called with. */
 struct log_waiter {
     struct list link;
     void (*wake)(struct log_waiter *waiter, struct log *log);
@@ -231,8 +232,8 @@ void storage_wait_cancel(struct storage_waiter *waiter);
 
 struct write_batch_append {
     struct log *log;
-    /* a valid record batch, magic 2 (batch_check passed); the bytes must not change until
-     * log_commit returns */
+    /* One valid record batch with magic 2, for which batch_check has passed. The caller must not
+     * change the bytes until log_commit returns. */
     struct bytes batch;
     int64_t base_offset; /* set by log_commit: the assigned offset */
     uint64_t lsn;        /* private to storage */
@@ -254,15 +255,20 @@ struct write_batch {
     struct list link;
 };
 
-/* Initialize an empty write batch. It must exist until `done` has run or log_commit has failed. */
+/*
+ * Initialize an empty write batch. The caller must keep the struct alive until `done` has run or
+ * log_commit has failed.
+ */
 void write_batch_init(struct write_batch *writes, void (*done)(struct write_batch *writes));
 void write_batch_append(struct write_batch *writes, struct log *log, struct bytes batch);
 /* Add a put into the key-value store. value.data NULL: delete the key. Copies key and value.
  * `kind`: a kind that is not private to storage (≥ STORE_OFFSET). */
 void write_batch_put(
     struct write_batch *writes, uint16_t kind, struct bytes key, struct bytes value);
-/* Free the contents of the write batch, but not the struct itself. Don't call this between
- * log_commit and `done`, except if storage_destroy follows at once: then `done` does not run. */
+/*
+ * Free the contents of the write batch, but not the struct itself. Between log_commit and the
+ * `done` callback, this is allowed only right before storage_destroy. The callback then never runs.
+ */
 void write_batch_done(struct write_batch *writes);
 
 /*
@@ -370,9 +376,9 @@ enum store_kind {
 #undef STORE_KIND_NUMBER
 };
 
-/* Look up a value, which is valid until the next log_commit. If the key does not exist, return
- * false and a null value. `ret_lsn` (may be NULL) gets the lsn of the entry's newest change. If the
- * key does not exist, it gets the lsn of the newest deletion of any key. */
+/* Look up a key and return whether it exists. *ret_value is valid until the next log_commit, and is
+ * null for a missing key. *ret_lsn gets the lsn of the entry's newest change. For a missing key, it
+ * gets the lsn of the newest deletion of any key. `ret_lsn` may be NULL. */
 bool store_get(const struct storage *storage, uint16_t kind, struct bytes key,
     struct bytes *ret_value, uint64_t *ret_lsn);
 /* Call `each` for the entries of a kind whose keys begin with `prefix` (empty: all), in byte order
@@ -387,7 +393,7 @@ void store_each_from(const struct storage *storage, uint16_t kind, struct bytes 
 /* Return the contents of an entry that was received in store_change.entry. */
 void store_entry_get(const struct store_entry *entry, struct bytes *ret_key,
     struct bytes *ret_value, uint64_t *ret_lsn);
-/* Call `each` for all entries of a kind. In store_change, `before` is 0, as for a new entry. */
+/* Call `each` for all entries of a kind. Each is reported as a new entry: change->before is 0. */
 void store_each_entry(const struct storage *storage, uint16_t kind,
     void (*each)(void *context, const struct store_change *change), void *context);
 /* Return the lsn of the newest deletion of an entry of this kind, or 0. */
@@ -405,7 +411,7 @@ struct store_size store_size(const struct storage *storage, uint16_t kind);
 
 enum producer_verdict {
     PRODUCER_OK,
-    /* repeats one of the producer's last five batches: send the original response again */
+    /* the batch repeats one of the producer's last five: send the original response again */
     PRODUCER_DUPLICATE,
     PRODUCER_OUT_OF_ORDER, /* the sequence number is not the expected one */
     PRODUCER_FENCED_EPOCH, /* the epoch is older than the producer's current one */
@@ -450,14 +456,14 @@ void log_each_aborted(const struct log *log, int64_t from, int64_t below,
 /* Return whether the transaction of a batch was aborted. The batch must be transactional, and must
  * be below the last stable offset. */
 bool log_is_aborted(const struct log *log, int64_t producer_id, int64_t offset);
-/* Set *ret to the base offsets of those batches whose transaction was aborted, in ascending order,
- * and return their number. All batches must be below the last stable offset. Free *ret with
- * mem_free; it is NULL if there are none. */
+/* Find the batches in `batches` that belong to aborted transactions, and return how many there are.
+ * *ret gets their base offsets in ascending order, or NULL if there are none; free it with
+ * mem_free. All batches must be below the last stable offset. */
 size_t log_aborted_batches(const struct log *log, struct bytes batches, int64_t **ret);
 /* Return whether the log accepts appends. It does not if it is deleted, damaged or virtual. */
 bool log_accepts_appends(const struct log *log);
-/* Let compaction clean the log, which is the default, or keep all of its records. This is not
- * stored: after a start, call it again before the loop runs. */
+/* Allow (the default) or forbid compaction of the log. The setting is not stored on disk. So set it
+ * again after each start, before the event loop runs. */
 void log_set_cleanable(struct log *log, bool cleanable);
 bool log_is_kept(const struct log *log); /* return whether compaction keeps all records */
 
@@ -475,12 +481,13 @@ struct log_read {
      * one_max (0: no limit). */
     bool at_least_one;
     size_t one_max;
-    /* Pool for the result, unless a worker thread copies it; NULL: the platform's pool. */
+    /* Pool for the result buffer; NULL: the platform's pool. Reads in worker threads ignore it. */
     struct buffer_pool *buffers;
     /* If not NULL, the result may be a range of a file (segment/file_range.h). */
     struct file_ranges *file_ranges;
-    /* Let a large read from disk only fill the page cache, and then start again. This needs less
-     * CPU, but `done` can get -ERANGE if the records are deleted in between. */
+    /* If set, the worker thread of a large read only loads the data into the page cache. The event
+     * loop then repeats the read. This needs less CPU, but `done` can get -ERANGE if the records
+     * are deleted in between. */
     bool prefetch;
     void (*done)(struct log_read *read, int status);
     /* The result, after log_read has returned 0 or `done` was called with status 0. Release it with
@@ -532,8 +539,9 @@ void log_find_cancel(struct log_find_time *find);
  */
 struct virtual_topic_ops {
     void *context;
-    /* Implement log_read and log_find_time for the virtual topic. log_read has already checked the
-     * offsets. `read` must not return -EINPROGRESS. */
+    /* These callbacks implement log_read, log_find_time and log_find_cancel for the virtual topic.
+     * log_read checks the offsets before it calls `read`. `read` is not allowed to return
+     * -EINPROGRESS. */
     int (*read)(void *context, struct log_read *read);
     int (*find_time)(void *context, struct log_find_time *find);
     void (*find_cancel)(void *context, struct log_find_time *find);

@@ -87,13 +87,13 @@ struct storage {
     char cluster_id[UUID_TEXT_LEN + 1];
     uint32_t epoch;    /* leader epoch of all logs: the number of unclean stops */
     uint32_t next_log; /* id of the next log that is created */
-    /* the first write batch of this process: raises the number of starts and, after an unclean
-     * stop, the leader epoch */
+    /* The first write batch of this process. It increments the stored count of starts. After an
+     * unclean stop, it also increments the leader epoch. */
     struct write_batch start_writes;
     /* lsn at the end of start_writes; until it is durable, every commit waits for a sync */
     uint64_t start_lsn;
     bool unclean;        /* the previous process ended without storage_close */
-    bool recovering;     /* storage_open or storage_destroy runs */
+    bool recovering;     /* set while storage_open or storage_destroy runs */
     bool reserve_exists; /* the reserve (reserve.h) has its full size */
     bool failed;         /* a write or sync failed, so nothing is written any more */
     enum close_state close_state;
@@ -115,12 +115,11 @@ static inline bool storage_is_closing(const struct storage *storage)
 {
     return storage->close_state != CLOSE_NONE;
 }
-/* Continue closing if storage_close was called. Each module calls this when its last job has
- * ended. */
+/* Advance the shutdown that storage_close has begun, if any. Each module calls this when its last
+ * job has ended. */
 void storage_close_step(struct storage *storage);
 
-/* The condition of a put. log_commit checks it. If it is not met, log_commit returns the error that
- * is named here. */
+/* A precondition of a put. If it does not hold, log_commit fails with the error named below. */
 enum put_condition {
     PUT_ALWAYS,
     PUT_TOPIC_ABSENT, /* the topic does not exist; else -EEXIST */
@@ -138,8 +137,9 @@ struct write_batch_put {
     uint8_t condition;
     uint8_t level; /* enum durability; DURABILITY_ACKS means DURABILITY_FSYNC */
 };
-/* Add a put of any kind to the write batch, also of kinds that are private to storage. The caller
- * may then set the condition in the result, which is valid until the next put is added. */
+/* Add a put to the write batch. Unlike write_batch_put, accepts the kinds that are private to
+ * storage. Returns the put, so that the caller can set its condition. The pointer is valid until
+ * the next put is added. */
 struct write_batch_put *write_batch_put_any(
     struct write_batch *writes, uint16_t kind, struct bytes key, struct bytes value);
 

@@ -49,8 +49,8 @@ static inline struct bytes store_entry_value(const struct store_entry *entry)
 
 /* Return the entry, valid until the next put, or NULL. */
 const struct store_entry *store_find(const struct store *store, uint16_t kind, struct bytes key);
-/* Return the first entry of the kind with a key ≥ `key` (store_at) or > `key` (store_next), or
- * NULL. */
+/* store_at returns the first entry of the kind with a key ≥ `key`. store_next returns the first one
+ * with a key > `key`. Both return NULL if there is no such entry. */
 const struct store_entry *store_at(const struct store *store, uint16_t kind, struct bytes key);
 const struct store_entry *store_next(const struct store *store, uint16_t kind, struct bytes key);
 /* Set an entry, or delete it if value.data is NULL. Copies key and value. Returns the lsn of the
@@ -66,11 +66,11 @@ uint64_t store_put(
  *     kind u16, lsn u64
  */
 void store_save(const struct store *store, struct out *out);
-/* Load the output of store_save. Calls `each` for each entry. store_load does not add the entry to
- * the store: `each` must do that, for example with storage_apply. If `each` returns an error,
- * loading stops and returns this error. -EUCLEAN: the data is malformed, or an lsn is above
- * `end_lsn`, the position of the checkpoint. `without_lsn`: the data has an old format without
- * lsns, so the entries get ascending lsns up to `end_lsn`. */
+/* Read the output of store_save and call `each` for each entry. `each` must add the entry to the
+ * store, for example with storage_apply. An error of `each` ends the loading and is returned.
+ * `end_lsn` is the position of the checkpoint. Set `without_lsn` for the old format without lsns;
+ * the entries then get ascending lsns up to `end_lsn`.
+ * Returns -EUCLEAN if the data is malformed or an lsn is above `end_lsn`. */
 int store_load(struct store *store, struct cursor *cursor, uint64_t end_lsn, bool without_lsn,
     int (*each)(void *context, uint16_t kind, struct bytes key, struct bytes value, uint64_t lsn),
     void *context) MUST_CHECK;

@@ -58,13 +58,15 @@ struct topic_config_key {
     const char *broker_name; /* broker key that sets the default: "log.retention.ms"; NULL: none */
     const char *default_text;
     const char *doc; /* description for DescribeConfigs and the manual */
-    /* valid values, as text after "must be" in an error message: "a whole number of at least 0" */
+    /* describes the valid values, to follow "must be" in errors: "a whole number of at least 0" */
     const char *accepts;
     enum config_type type;
     bool effective; /* false: values are checked and stored, but have no effect */
     int (*parse)(struct topic_config *config, const char *text); /* returns 0 or -EINVAL */
-    /* Print the effective value. Some keys without effect have no field in struct topic_config. For
-     * such a key, this prints the default; the value that a topic sets is only in topic.entries. */
+    /*
+     * Print the key's value in `config`. Some keys without effect have no field in struct
+     * topic_config. For them this prints the default, and only topic.entries has the topic's value.
+     */
     void (*print)(const struct topic_config *config, char *to, size_t size);
 };
 

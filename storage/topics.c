@@ -269,8 +269,8 @@ static int topic_add_logs(
     return 0;
 }
 
-/* Check the directory name of the topic's last partition, NAME-(count - 1), which is the
- * longest. */
+/* Check that `name` is a valid directory name for all `count` partitions. The last partition has
+ * the longest name, NAME-(count - 1). */
 static int topic_check_name(struct bytes name, uint32_t count)
 {
     char digits[16];

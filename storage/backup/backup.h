@@ -11,10 +11,13 @@
 
 struct backup;
 
-/* Copy the data to `dir` on the disk `to`, which this call always destroys. `done` is called later
- * with 0, or with -errno after the partial copy was deleted: -EEXIST if `dir` exists.
- * Returns -EBUSY if a backup runs, -EINVAL if `dir` is in the data directory, -ESHUTDOWN if the
- * storage closes or has failed. */
+/* Start to copy the data to `dir` on the disk `to`. Takes ownership of `to`, even after an error.
+ * Returns 0 if the backup has started, or:
+ * - -EBUSY: another backup is running.
+ * - -EINVAL: `dir` is inside the data directory.
+ * - -ESHUTDOWN: the storage is closing or has failed.
+ * `done` is called later with 0 or -errno (-EEXIST: `dir` exists). After an error, the partial copy
+ * has been deleted. */
 int storage_backup(struct storage *storage, struct disk *to, const char *dir,
     void (*done)(void *context, int status), void *context) MUST_CHECK;
 
@@ -22,7 +25,7 @@ int storage_backup(struct storage *storage, struct disk *to, const char *dir,
 
 /* Continue the backup, if there is one. */
 void backup_step(struct storage *storage);
-/* Return whether checkpoints, or the removal of files, must wait for the backup. */
+/* Return whether a backup delays checkpoints (first function) or file removals (second). */
 bool backup_holds_checkpoints(const struct storage *storage);
 bool backup_holds_files(const struct storage *storage);
 /* Free a backup after the worker pool has ended. */

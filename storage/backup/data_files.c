@@ -35,7 +35,7 @@ static int list_directory(
     int status = listing_read(&files, disk, path);
     for (size_t i = 0; i < files.count; i++) {
         if (strchr(files.names[i], '\n'))
-            continue; /* not a file of the broker, and a manifest could not name it */
+            continue; /* the broker creates no such names, and a manifest can't list them */
         listing_add(listing, mem_printf("%s/%s", name, files.names[i]));
     }
     listing_done(&files);
@@ -102,8 +102,9 @@ static bool is_zero(const uint8_t *data, size_t len)
     return len == 0 || (data[0] == 0 && memcmp(data, data + 1, len - 1) == 0);
 }
 
-/* Hash file->size bytes, and write them to `to` unless it is NULL. Chunks of zeros, such as the
- * unused end of a file, become holes. So does the missing end of a file that has shrunk. */
+/* Compute file->hash over the first file->size bytes of `from`, and copy them to `to` unless it is
+ * NULL. Chunks of zeros, such as the unused end of a file, are not written and become holes. If the
+ * file has shrunk meanwhile, its missing end counts as zeros. */
 static int pass_content(
     struct data_copy *copy, struct data_file *file, struct disk_file *from, struct disk_file *to)
 {
@@ -157,7 +158,7 @@ static int copy_content(struct data_copy *copy, struct data_file *file, struct d
     return status;
 }
 
-/* Copy a file if it exists: a temporary one may be removed after its directory was listed. */
+/* Copy a file. A missing file is no error: temporary files may vanish after they were listed. */
 static int copy_file(struct data_copy *copy, const char *name)
 {
     struct disk_file *from;
@@ -178,8 +179,8 @@ static int copy_directory(struct data_copy *copy, const char *name)
     bool exists = status != -ENOENT;
     if (status == 0)
         status = copy->to->table->mkdir(copy->to, to);
-    /* Skip wal/boot, which describes only the original files (wal_boot.h). As the manifest lacks
-     * it, a leftover one also reveals a backup that was copied over old data. */
+    /* Skip wal/boot, which is valid only for the original files (wal_boot.h). The manifest then
+     * does not list it, so a leftover wal/boot reveals a backup that was copied over old data. */
     for (size_t i = 0; status == 0 && i < files.count; i++)
         status = strcmp(files.names[i], "wal/boot") == 0 ? 0 : copy_file(copy, files.names[i]);
     if (status == 0)

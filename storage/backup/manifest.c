@@ -11,7 +11,7 @@
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
 
-/* The limit is enough for ten million files. */
+/* MANIFEST_BYTES_MAX is enough for ten million files. */
 enum { END_LINE_LEN = sizeof("end 0123456789abcdef\n") - 1, MANIFEST_BYTES_MAX = 1 << 30 };
 
 /* ---- the file -------------------------------------------------------------------------------- */
@@ -44,7 +44,7 @@ int manifest_write(const struct data_files *files, struct disk *disk, const char
     return status;
 }
 
-/* Parse `len` bytes, after which `text` has a 0 byte. */
+/* Parse the `len` bytes of a manifest into `files`. text[len] must be 0. */
 static int manifest_parse(struct data_files *files, char *text, size_t len)
 {
     char end[END_LINE_LEN + 1];
@@ -102,7 +102,7 @@ static bool is_segment_file(const char *name)
            strncmp(name, "plugins/", strlen("plugins/")) != 0;
 }
 
-/* Return the first difference between the files and those of the manifest, or NULL. */
+/* Describe the first difference between `files` and the manifest (`listed`). NULL: they match. */
 static char *find_difference(
     const struct data_files *files, struct data_files *listed, bool hash_segments)
 {

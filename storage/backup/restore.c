@@ -108,7 +108,10 @@ static int open_directory(struct restore *restore)
 
 /* ---- step 1: the copy ------------------------------------------------------------------------ */
 
-/* Report a failed verification, and free `why`. Returns `status`, or 0 for an accepted loss. */
+/*
+ * Report the result of verifying the backup, and free `why`. Returns `status`, except that -EUCLEAN
+ * becomes 0 with accept_loss.
+ */
 static int judge(const struct restore *restore, int status, char *why)
 {
     const struct restore_config *config = restore->config;
@@ -135,7 +138,7 @@ static void pass_error(void *context, enum log_level level, const char *line)
         (void)say(context, -EUCLEAN, "%s", line);
 }
 
-/* Verify the copy of a directory that has no manifest. */
+/* Verify restore.new with storage_check. This is for backups that have no manifest. */
 static int check_copy(struct restore *restore)
 {
     const struct restore_config *config = restore->config;
@@ -170,7 +173,10 @@ static int copy_backup(struct restore *restore)
     return restore->has_manifest ? compared : check_copy(restore);
 }
 
-/* Fill restore.new. An error leaves the directory as it was, even after an interrupted restore. */
+/*
+ * Copy the backup into restore.new. After an error the data directory is as before: restore.new is
+ * removed, unless it marks an earlier interrupted restore.
+ */
 static int prepare(struct restore *restore)
 {
     struct disk *disk = restore->disk;
@@ -192,7 +198,10 @@ static int prepare(struct restore *restore)
 
 /* ---- steps 2 and 3: the exchange ------------------------------------------------------------- */
 
-/* Move the data files among `entries`: with `format` only DATA_FORMAT_FILE, else all others. */
+/*
+ * Move data files from from_dir to to_dir, and sync both directories. If `format` is set, move only
+ * DATA_FORMAT_FILE. Otherwise move all other data files in `entries`.
+ */
 static int move_data(const struct restore *restore, const struct listing *entries,
     const char *from_dir, const char *to_dir, bool format)
 {
@@ -237,8 +246,8 @@ static int keep_old(const struct restore *restore)
     return say_errno(restore, status, "rename", restore->old_dir);
 }
 
-/* Create restore.old, or continue with that of an interrupted restore, unless a file in it would be
- * overwritten. */
+/* Create restore.old. If an interrupted restore has left that directory, reuse it. But if that
+ * would overwrite a file in it, first rename it to replaced.N. */
 static int open_old(const struct restore *restore)
 {
     struct disk *disk = restore->disk;
@@ -259,8 +268,8 @@ static int open_old(const struct restore *restore)
     return say_errno(restore, status, "create", restore->old_dir);
 }
 
-/* Move the old data aside. DATA_FORMAT_FILE leaves first and arrives last, for older versions,
- * which do not know restore.new. */
+/* Move the old data aside. DATA_FORMAT_FILE is moved out first, and move_new_in moves it in last.
+ * So older versions, which do not know restore.new, also refuse a partial restore. */
 static int move_old_out(const struct restore *restore)
 {
     const char *dir = restore->config->dir;

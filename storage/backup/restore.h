@@ -17,18 +17,20 @@
 #define RESTORE_NEW "restore.new"
 
 struct restore_config {
-    const char *backup, *dir; /* without links, "." and ".."; `dir` is created if it is missing */
+    const char *backup, *dir; /* without links, "." and ".."; `dir` need not exist */
     bool replace;             /* data in `dir` may be moved aside */
     bool accept_loss;         /* restore a damaged backup, too */
-    /* Receives the reason of each error, and with LOG_INFO where the old data is now. */
+    /* Receives a message for each error. A LOG_INFO message says where the old data was moved. */
     void (*say)(void *context, enum log_level level, const char *line);
     void *context;
 };
 
-/* Restore a backup, or the directory of a stopped broker. Blocks. -EEXIST: `dir` has data and
- * `replace` is off; -EBUSY: a broker uses one of the directories; -EUCLEAN: the backup is damaged,
- * incomplete or a mixture; -EINVAL: a directory is of the wrong kind; or the error of a system
- * call. */
+/* Restore config->backup, which may also be the data directory of a stopped broker. Blocks. Returns
+ * 0, the error of a system call, or:
+ * - -EEXIST: `dir` has data and `replace` is off.
+ * - -EBUSY: a broker uses one of the two directories.
+ * - -EUCLEAN: the backup is damaged, incomplete or mixed with other data.
+ * - -EINVAL: one of the two directories is of the wrong kind. */
 int storage_restore(struct disk *disk, const struct restore_config *config) MUST_CHECK;
 
 #endif

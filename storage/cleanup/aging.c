@@ -30,7 +30,7 @@ struct segment_age aging_segment_age(
         clock_steps_is_unknown(steps, meta->append_ms) };
     if (appended.unknown || newest_ms < 0 || newest_ms > steps->now_ms + CLOCK_FUTURE_MAX_MS)
         return appended;
-    if (!clock_is_set(newest_ms) && clock_is_set(meta->append_ms)) /* already old when it arrived */
+    if (!clock_is_set(newest_ms) && clock_is_set(meta->append_ms)) /* the records are really old */
         return (struct segment_age){ .ms = steps->now_ms - newest_ms };
     int64_t age_ms = clock_steps_age_ms(steps, newest_ms);
     /* A timestamp that was in the future may look old after the clock was set forward. */
@@ -44,7 +44,7 @@ int64_t aging_append_ms(
 {
     if (timestamp < 0 || clock_is_set(timestamp) || !clock_is_set(now_ms))
         return now_ms;
-    /* The timestamp may come from this machine before its clock was set. Using the current time
-     * would then make the segment's records look decades old on arrival. */
+    /* The timestamp is before 2020, so it may come from this machine before its clock was set. With
+     * the current time as append time, such records would look decades old at once. */
     return replay || (meta->size > 0 && !clock_is_set(meta->append_ms)) ? timestamp : now_ms;
 }

@@ -131,10 +131,9 @@ static int source_read_batch(struct cleaner *cleaner, struct batch_view *ret)
     return 0;
 }
 
-/* Called when a whole source segment was read. Compares its digest with the digest in the segment's
- * metadata, which was computed when the footer was written. The digest also covers the offsets and
- * leader epochs of batches, which the checksums of the batches do not cover. -EBADMSG: the digests
- * differ. */
+/* Compares the digest of the source segment that was just read with the digest in its metadata.
+ * Unlike the batch checksums, the digest also covers the offsets and leader epochs of the batches.
+ * Returns -EBADMSG if the digests differ. */
 static int source_check(struct cleaner *cleaner)
 {
     const struct segment_metadata *meta = &cleaner->sources[cleaner->source_index].meta;
@@ -144,8 +143,8 @@ static int source_check(struct cleaner *cleaner)
                : -EBADMSG;
 }
 
-/* Reads the next batch of the source segments whose index is below `end`. -ENODATA: there is no
- * further batch, or the key map is full and the rest of the current segment was verified. */
+/* Reads the next batch from the source segments before index `end`. Returns -ENODATA after the last
+ * batch. Once the key map is full, returns -ENODATA at the end of the current segment. */
 static int source_next_batch(struct cleaner *cleaner, size_t end, struct batch_view *ret)
 {
     while (cleaner->source_index < end) {

@@ -83,8 +83,8 @@ struct cleaner {
     uint64_t bytes_in, bytes_out; /* bytes read and written for the current group */
 };
 
-/* Frees everything inside and closes the files. Release the segments first: all
- * cleaner_source.segment must be NULL. */
+/* Frees the cleaner's memory and closes its files. The caller must first release the source
+ * segments and set each cleaner_source.segment to NULL. */
 void cleaner_done(struct cleaner *cleaner);
 /* Prepares cleaner.work for the next job, which will start `step` at sources[source]. */
 void cleaner_start_step(struct cleaner *cleaner, enum cleaner_step step, size_t source);

@@ -137,9 +137,9 @@ static bool is_aborted(const struct cleaner_filter *filter, const struct batch_v
            batch->base_offset <= found->last_offset;
 }
 
-/* Removes the transaction of a marker from the open transactions. *ret_without_data is true if the
- * log has no data of this transaction: the transaction was not open, or an earlier compaction has
- * already removed the marker's record and kept only the header of its batch. */
+/* Ends the open transaction to which a marker belongs. Sets *ret_without_data if the log has no
+ * data of this transaction. That is so if the transaction was not open. It is also so if an earlier
+ * compaction has left only the header of the marker's batch. */
 static int marker_end_transaction(
     struct cleaner_filter *filter, const struct batch_view *batch, bool *ret_without_data)
 {
@@ -182,7 +182,10 @@ static bool horizon_is_over(const struct cleaner_filter *filter, const struct ba
     int64_t horizon_ms = batch->base_timestamp, set_ms;
     if (!has_horizon(batch) || !DURABILITY_RULE(CLEAN_HORIZON))
         return has_horizon(batch);
-    /* Also check the horizon's age: a clock that was behind may have set it too early. */
+    /*
+     * A clock that was behind may have set the horizon too early. So also check that
+     * delete.retention.ms has really passed since the horizon was set.
+     */
     return horizon_ms <= filter->clock.now_ms &&
            (__builtin_sub_overflow(horizon_ms, filter->delete_retention_ms, &set_ms) ||
                clock_steps_age_ms(&filter->clock, set_ms) >= filter->delete_retention_ms);

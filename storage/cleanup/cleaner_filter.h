@@ -45,8 +45,8 @@ enum { CLEANER_FILTER_RECORDS_MAX = 64 << 20 };
  * batch contains the producer's state. */
 struct cleaner_filter_producer {
     int64_t id;
-    /* Last offset of its newest data batch. -1: it has no data batch; then its markers with this
-     * `epoch` are kept. */
+    /* Last offset of the producer's newest data batch. If it is -1, the producer has no data batch,
+     * and compaction keeps its transaction markers with this `epoch` instead. */
     int64_t last_offset;
     int16_t epoch;
 };
@@ -56,8 +56,8 @@ struct cleaner_filter_aborted {
     int64_t producer_id, first_offset, last_offset;
 };
 
-/* `horizons`: batches that got a new delete horizon. `emptied`: batches of which only the header
- * was kept. */
+/* Statistics of the second pass. `horizons` counts the batches that got a new delete horizon.
+ * `emptied` counts the batches that lost all records and kept only their header. */
 struct cleaner_filter_counts {
     uint64_t batches_in, batches_out, records_in, records_out, horizons, emptied;
 };
@@ -91,13 +91,15 @@ void cleaner_filter_sort(struct cleaner_filter *filter);
 void cleaner_filter_done(struct cleaner_filter *filter);
 /* Forgets the open transactions. Call this before you read the log from its start again. */
 void cleaner_filter_rewind(struct cleaner_filter *filter);
-/* First pass: maps the keys of a batch that was verified. Call it for each batch in order, from the
- * batch that contains dirty_from on. -ENOSPC: the map is full, and mapped_end is after the last
- * mapped record. -EBADMSG, -E2BIG, -ENOMEM: the records can't be read. */
+/* Runs the first pass on one verified batch: adds its keys to the map. Call it for each batch in
+ * order, beginning with the batch that contains dirty_from. Returns -ENOSPC if the map is full;
+ * mapped_end is then after the last mapped record. Returns -EBADMSG, -E2BIG or -ENOMEM if the
+ * records can't be read. */
 int cleaner_filter_map_keys(
     struct cleaner_filter *filter, const struct batch_view *batch) MUST_CHECK;
-/* Second pass: appends the batch to `out` with the records to keep, or appends nothing. Call it for
- * each batch in order. -EBADMSG, -E2BIG, -ENOMEM: the records can't be read. */
+/* Runs the second pass on one batch: appends the batch to `out` without its obsolete records.
+ * Appends nothing if the whole batch is dropped. Call it for each batch in order. Returns -EBADMSG,
+ * -E2BIG or -ENOMEM if the records can't be read. */
 int cleaner_filter_copy(
     struct cleaner_filter *filter, const struct batch_view *batch, struct out *out) MUST_CHECK;
 

@@ -527,8 +527,8 @@ static void group_commit(struct compaction_round *round)
 
 /* ---- steps ----------------------------------------------------------------------------------- */
 
-/* Add an aborted transaction to the footer if its marker is in this segment. If there are too many
- * for the footer, readers use the log's list of aborted transactions. */
+/* Add an aborted transaction to the footer if its marker is in the new segment. A full footer ends
+ * the iteration; readers then use the log's list of aborted transactions. */
 static bool footer_aborted_add(void *context, const struct aborted_transaction *aborted)
 {
     struct cleaner *cleaner = context;
@@ -695,10 +695,9 @@ int compaction_apply(struct storage *storage, struct bytes key, struct bytes val
     int status = log_replace(log, from, to, there ? &meta : NULL, lsn);
     if (status < 0 || dirty < 0)
         return status;
-    /* Compaction has removed the records of aborted transactions below `dirty`. Reads that started
-     * earlier may still return some of these records, and then need the list of aborted
-     * transactions. So remove only the transactions below the old first_dirty from this list. The
-     * next compaction of the log removes the others. */
+    /* Trim the list of aborted transactions only up to the old first_dirty. Compaction has removed
+     * their records up to `dirty`, but reads that started earlier may still return some of those
+     * records, and need the list for them. The next compaction trims the rest. */
     transactions_trim(log->body->transactions, log->body->first_dirty);
     log->body->first_dirty = dirty;
     return 0;

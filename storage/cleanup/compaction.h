@@ -48,7 +48,7 @@
 struct compaction_round;
 
 struct compaction {
-    /* starts the next search for a log to clean, or ends a pause of the round */
+    /* fires to search for the next log to clean, or to resume a paused compaction */
     struct timer timer;
     struct compaction_round *round;
     struct write_batch writes; /* the write batch that replaces segments */
@@ -57,7 +57,7 @@ struct compaction {
 };
 
 void compaction_init(struct storage *storage);
-/* Free everything. No job may be running. */
+/* Free the state of the cleaner. Requires that none of its worker jobs is running. */
 void compaction_done(struct storage *storage);
 void compaction_start_timer(struct storage *storage);
 /* Continue the running compaction as far as possible. Stop it if its topic was deleted or the

@@ -47,7 +47,7 @@ struct removal {
     struct list blocked; /* the log_body entries that wait for this directory's removal */
     uint64_t lsn;        /* the removal may start when the write-ahead log is durable up to here */
     bool whole;          /* remove the directory itself, not only files in it */
-    /* only for a scrub: the files that belong to segments of the log, sorted */
+    /* Only for the removal of orphaned files: the sorted names of the files that must stay. */
     struct segment_name *kept;
     size_t kept_count;
     uint64_t removed; /* number of removed files */
@@ -229,8 +229,9 @@ static void removals_queue_directory(
 
 void removals_add_directory(struct storage *storage, struct log *log, uint64_t lsn)
 {
-    /* Do nothing during recovery: recovery_clean_directories queues all directories without a log
-     * later. Do nothing either if the directory does not exist and no job can be creating it. */
+    /* During recovery, queue nothing: recovery_clean_directories later queues all directories
+     * without a log. Also queue nothing if the directory does not exist and no job can be creating
+     * it. */
     if (storage->recovering ||
         (!log->body->directory_made && !log->body->busy && !large_batch_reserves(log)))
         return;
@@ -310,8 +311,8 @@ static bool removals_start_segment(struct storage *storage)
 static void scrub_keep_segment(
     struct removal *scrub, size_t *capacity, const struct segment *segment)
 {
-    /* A file that is open but not `created` is empty, because its first write found no disk space.
-     * Keep it, because the next write uses it. */
+    /* Keep a file that is open but not `created`. Its first write found no disk space, so it is
+     * empty, but the next write will use it. */
     if (!segment->created && !segment->file)
         return;
     mem_grow(scrub->kept, capacity, scrub->kept_count + 1);
@@ -328,8 +329,8 @@ static struct removal *scrub_create(struct storage *storage, struct log *log)
     removal->path = log_directory(log);
     for (size_t i = 0; i < body->segment_count; i++)
         scrub_keep_segment(removal, &capacity, body->segments[i]);
-    /* Also keep the files of dropped segments. If the put that dropped them is not durable, a crash
-     * would bring these segments back. These files have removals of their own. */
+    /* Also keep the files of dropped segments, because a crash brings these segments back until the
+     * drop is durable. Separate removals are already queued for these files. */
     list_foreach (node, &storage->removals.waiting) {
         const struct removal *other = list_entry(node, struct removal, link);
         if (other->log == log)

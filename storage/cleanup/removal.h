@@ -34,13 +34,13 @@ struct storage;
 struct removal;
 
 struct removals {
-    struct list directories; /* removals of directories that have not started, ordered by lsn */
-    /* all removals of directories, also the running one, ordered by path */
+    struct list directories; /* queued removals of directories, ordered by lsn */
+    /* queued and running removals of directories, ordered by path */
     struct tree by_path;
-    /* removals of segments that have not started, ordered by the time when they may start */
+    /* queued removals of segments, ordered by their earliest start time */
     struct heap segments;
-    struct list waiting;     /* all removals of segments, also the running one */
-    struct list scrubs;      /* struct log_body whose directory may have orphaned files */
+    struct list waiting;     /* queued and running removals of segments */
+    struct list scrubs;      /* logs (struct log_body) whose directory may have orphaned files */
     struct removal *running; /* the job in the worker pool, or NULL */
     struct timer timer;
 };
@@ -53,8 +53,8 @@ void removals_add_segment(struct storage *storage, struct segment *segment, uint
 void removals_add_directory(struct storage *storage, struct log *log, uint64_t lsn);
 /* Remove a directory that recovery found and that belongs to no log. */
 void removals_add_orphan(struct storage *storage, const char *path);
-/* If an old directory with the log's name is pending for removal or being removed, mark the log as
- * busy until this directory is removed, and return true. */
+/* Make the log wait if a directory of the same name, left by a deleted log, is not removed yet. In
+ * that case, mark the log as busy until the removal ends, and return true. */
 bool removals_block(struct storage *storage, struct log *log);
 void removals_step(struct storage *storage);
 /* Return whether no job is running. */

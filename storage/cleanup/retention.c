@@ -28,14 +28,17 @@ static struct deletion retention_find(struct log *log, const struct clock_steps 
     struct deletion deletion = { .log = log, .from = log->start_offset, .to = log->start_offset };
     int64_t keep_ms = config->retention_ms < 0 ? INT64_MAX : config->retention_ms;
     uint64_t bytes = 0;
-    bool in_doubt = false; /* a segment of unknown age precedes this one */
+    bool in_doubt = false; /* an earlier segment has an unknown age and is not deleted yet */
     if (!(config->cleanup_policy & CLEANUP_DELETE))
         return deletion;
     for (size_t i = 0; i < body->segment_count; i++) {
         const struct segment_metadata *meta = &body->segments[i]->meta;
         struct segment_age age = aging_segment_age(steps, meta);
         bytes += meta->size;
-        /* Earlier segments of unknown age are at least as old as this one's last append. */
+        /*
+         * A preceding segment of unknown age is at least as old as the last append to this segment.
+         * So delete both only if that append is also older than retention.ms.
+         */
         bool old =
             age.ms > keep_ms && (!in_doubt || clock_steps_age_ms(steps, meta->append_ms) > keep_ms);
         bool much = config->retention_bytes >= 0 &&

@@ -29,7 +29,10 @@ struct retention {
 void retention_init(struct storage *storage);
 void retention_done(struct storage *storage);
 void retention_start_timers(struct storage *storage);
-/* Continue a pass, if one is in progress and its last write batch is complete. */
+/*
+ * Check the next logs for expired segments. Does nothing unless a pass over all logs is in progress
+ * and the previous write batch of that pass is complete.
+ */
 void retention_step(struct storage *storage);
 /* Return whether no write batch of retention waits for the write-ahead log. */
 bool retention_idle(const struct storage *storage);

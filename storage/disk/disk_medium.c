@@ -10,8 +10,8 @@
 #include <sys/sysmacros.h>
 #include <sys/utsname.h>
 
-/* syncfs reports errors of data since Linux 5.8, and those of the file system's own metadata since
- * 5.17. */
+/* Returns whether syncfs reports all write errors. It reports errors of file data since Linux 5.8,
+ * and errors of file system metadata since 5.17. */
 static bool syncfs_reports_errors(void)
 {
     struct utsname kernel;
@@ -23,7 +23,7 @@ static bool syncfs_reports_errors(void)
     return major > 5 || (major == 5 && minor >= 17);
 }
 
-/* Confirms btrfs with an ioctl, because its files report no block device number. */
+/* Returns whether a btrfs ioctl works on `fd`. btrfs has no block device number to check. */
 static bool btrfs_answers(int fd)
 {
     struct btrfs_ioctl_fs_info_args info = { 0 };

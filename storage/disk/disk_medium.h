@@ -1,9 +1,11 @@
 /*
- * disk_medium.h - finds out which shortcuts to durability the file system of a file allows.
+ * disk_medium.h - finds out whether a file system supports faster ways to make data durable than an
+ * fdatasync of each file: RWF_DSYNC and syncfs.
  *
- * The type that statfs reports is no proof. A 9p share reports the type of its host's file system,
- * but its syncfs never reaches the host's disk, and it accepts and ignores RWF_DSYNC. So each type
- * needs a second fact that comes from this kernel. Without it, only fdatasync is trusted.
+ * The file system type from statfs is not enough. A 9p share reports the type of its host's file
+ * system, but its syncfs never reaches the host's disk, and it accepts and ignores RWF_DSYNC. So
+ * the local kernel must confirm the type, for example with a block device number. Otherwise only
+ * fdatasync is trusted.
  */
 #ifndef STORAGE_DISK_DISK_MEDIUM_H
 #define STORAGE_DISK_DISK_MEDIUM_H
@@ -18,7 +20,7 @@ struct disk_medium {
     uint64_t sync_all_id; /* see disk_table.sync_all_id */
 };
 
-/* Examines an open file. After an error, the result allows no shortcut. */
+/* Examines the file system of an open file. After an error, returns zeros: trust only fdatasync. */
 struct disk_medium disk_medium_of(int fd);
 
 #endif

@@ -6,7 +6,8 @@
  *
  * memory_file.h explains which bytes survive a power cut. Directories and names are always durable.
  *
- * The disk outlives the scope (scope.h) of the broker that uses it, so its memory is in no scope.
+ * The disk outlives the broker that uses it. So its memory is allocated outside the broker's scope
+ * (scope.h), which is freed with the broker.
  */
 #include "storage/disk/disk_memory.h"
 
@@ -29,7 +30,7 @@ struct node {
     char *new_path;      /* only during a rename */
     struct list unnamed; /* in memory->unnamed, if it was removed */
     bool directory, locked;
-    uint32_t users; /* open files; the node stays until they are closed */
+    uint32_t users; /* number of open handles; a removed node is freed after the last close */
     struct memory_file file;
 };
 
@@ -42,7 +43,7 @@ struct disk_file {
 struct memory {
     struct disk disk;
     pthread_mutex_t lock;
-    struct scope_heap *heap; /* the lock holder's own heap, restored at unlock */
+    struct scope_heap *heap; /* heap of the thread that holds the lock; unlock restores it */
     struct tree nodes;       /* all nodes, ordered by path */
     struct list unnamed;     /* nodes that are removed, but still open */
     uint64_t limit;
@@ -106,7 +107,7 @@ static int write_bytes(
         return -ENOSPC;
     int status = memory_file_write(&node->file, position, data, len);
     count_used(memory, node, before);
-    return status ? -ENOSPC : 0; /* after -ENOSPC, the write is repeated later */
+    return status ? -ENOSPC : 0; /* report -ENOMEM as -ENOSPC, so that the caller retries */
 }
 
 static int truncate_file(struct memory *memory, struct node *node, uint64_t size)
@@ -134,8 +135,8 @@ static struct node *find(const struct memory *memory, const char *path)
     return node_of(tree_find(&memory->nodes, path));
 }
 
-/* Return the first node below a directory that comes after `after`, or NULL. Begin with `after` =
- * "DIRECTORY/". */
+/* Return the first node inside the directory `path` whose path sorts after `after`, or NULL. To get
+ * the first node, pass the directory's path followed by "/". */
 static struct node *next_below(const struct memory *memory, const char *path, const char *after)
 {
     struct node *node = node_of(tree_after(&memory->nodes, after));
@@ -169,7 +170,7 @@ static void free_node(struct memory *memory, struct node *node)
     mem_free(node);
 }
 
-/* Remove the name. The node stays as long as a file is open. */
+/* Remove the node's path from the tree. Free the node unless it is still open. */
 static void drop_name(struct memory *memory, struct node *node)
 {
     (void)tree_remove(&memory->nodes, node->path);
@@ -181,7 +182,7 @@ static void drop_name(struct memory *memory, struct node *node)
         free_node(memory, node);
 }
 
-/* Open a file, which `file` will refer to. */
+/* Open or create the file at `path`, and fill in the handle `file`. */
 static int open_node(struct memory *memory, const char *path, int flags, struct disk_file *file)
 {
     struct node *node = find(memory, path);
@@ -196,7 +197,7 @@ static int open_node(struct memory *memory, const char *path, int flags, struct 
     if (!node)
         return -ENOMEM;
     if (flags & DISK_TRUNCATE)
-        (void)truncate_file(memory, node, 0); /* needs no memory */
+        (void)truncate_file(memory, node, 0); /* truncating to 0 allocates nothing and can't fail */
     node->users++;
     *file = (struct disk_file){ &memory->disk, node, false };
     return 0;
@@ -235,7 +236,7 @@ static int memory_mkdir(struct disk *disk, const char *path)
     return unlock(memory, add_node(memory, path, true) ? 0 : -ENOMEM);
 }
 
-/* Advance *path (see next_below) to the next node below a directory, or to NULL at the end. */
+/* Replace *path by the next path inside `directory` (see next_below), or by NULL at the end. */
 static int step_below(struct disk *disk, const char *directory, char **path)
 {
     struct memory *memory = lock(disk);
@@ -264,14 +265,14 @@ static int memory_list(struct disk *disk, const char *path,
         const char *name = at + strlen(path) + 1;
         char *slash = strchr(at + strlen(path) + 1, '/');
         if (!slash)
-            each(context, name); /* without the lock, because it may abort */
+            each(context, name); /* the lock is not held, because `each` may abort */
         else
-            (void)memcpy(slash + 1, "\xff", 2); /* continue after all files of this directory */
+            (void)memcpy(slash + 1, "\xff", 2); /* skip the other files of this subdirectory */
     }
     return status;
 }
 
-/* Set the new path of a node whose path begins with `from`. */
+/* Set node->new_path to the node's path with the prefix `from` replaced by `to`. */
 static int prepare_move(struct node *node, const char *from, const char *to)
 {
     node->new_path = try_join(to, node->path + strlen(from));
@@ -288,7 +289,7 @@ static void move(struct memory *memory, struct node *node)
     tree_insert(&memory->nodes, node->path, &node->link);
 }
 
-/* Rename a node, and the files of a directory with it. `begin` is "FROM/". */
+/* Rename a node. For a directory, also rename everything inside. `begin` is `from` plus "/". */
 static int rename_node(
     struct memory *memory, struct node *node, const char *from, const char *to, const char *begin)
 {
@@ -467,7 +468,7 @@ static void memory_flush(struct disk *disk)
         op->status = run(memory, op);
         list_append(&memory->finished, &op->link);
     }
-    (void)eventfd_write(memory->eventfd, 1); /* can fail only if it is readable already */
+    (void)eventfd_write(memory->eventfd, 1); /* fails only if the eventfd is readable already */
 }
 
 static int memory_poll_descriptor(struct disk *disk)

@@ -19,7 +19,10 @@ int disk_memory_create(struct disk **ret_disk, uint64_t limit) MUST_CHECK;
 int disk_memory_copy(struct disk *disk, bool power_cut, struct disk **ret_disk) MUST_CHECK;
 /* Inject a fault, for tests: -ENOSPC (files can't grow), -EIO (all writes fail), or 0 (none). */
 void disk_memory_set_fault(struct disk *disk, int status);
-/* Return whether `disk` is a memory disk without a fault, so that -ENOSPC comes from its limit. */
+/*
+ * Return whether `disk` is a memory disk with no injected fault. On such a disk, -ENOSPC means that
+ * the size limit was reached.
+ */
 bool disk_memory_is_limited(struct disk *disk);
 
 #endif

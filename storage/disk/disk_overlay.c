@@ -264,7 +264,7 @@ static int overlay_lock(struct disk_file *file)
 
 static bool overlay_is_buffered(struct disk_file *file)
 {
-    return false; /* true would make recovery rewrite the files, but all writes stay in memory */
+    return false; /* true would make recovery rewrite the files, which is useless in memory */
 }
 
 static uint64_t overlay_boot_id(struct disk_file *file)

@@ -61,8 +61,8 @@ int disk_posix_open(struct disk *disk, const char *path, int flags, struct disk_
     do {
         fd = open(path, direct ? how | O_DIRECT : how, 0600);
         if (fd < 0 && errno == EINVAL && direct) {
-            /* Try again without O_DIRECT; EINTR repeats the loop. The failed open may have created
-             * the file, so O_EXCL would fail now. */
+            /* Try again without O_DIRECT: setting errno to EINTR repeats the loop. Drop O_EXCL too,
+             * because the failed open may have created the file. */
             direct = false;
             how &= ~O_EXCL;
             errno = EINTR;
@@ -88,7 +88,7 @@ void disk_posix_close(struct disk_file *file)
     if (!file)
         return;
     if (file->locked)
-        (void)flock(file->fd, LOCK_UN); /* a child process may have inherited the descriptor */
+        (void)flock(file->fd, LOCK_UN); /* a child process may share the descriptor and its lock */
     scope_file_closing(file->fd);
     (void)close(file->fd); /* ignore errors: the caller has synced what must be durable */
     mem_free(file);
@@ -186,8 +186,8 @@ int disk_posix_read_nowait(
     return status == -EOPNOTSUPP || status == -ENOSYS || status == -EINVAL ? -EAGAIN : status;
 }
 
-/* Sends the bytes to /dev/null. POSIX_FADV_WILLNEED would not wait for them, and needs three times
- * as much CPU, because it does not use large folios. */
+/* Loads the bytes into the page cache by sending them to /dev/null. POSIX_FADV_WILLNEED would not
+ * wait for the read, and needs three times as much CPU because it does not use large folios. */
 int disk_posix_prefetch(struct disk_file *file, uint64_t position, size_t len)
 {
     struct stat info;

@@ -18,7 +18,7 @@ struct disk_file {
     int fd;
     atomic_bool direct; /* the file uses O_DIRECT; disk_posix_disable_direct clears this */
     bool locked;
-    struct disk_medium medium; /* zeroed for a file that is only read */
+    struct disk_medium medium; /* zeroed unless opened with DISK_WRITE or DISK_DIRECT */
 };
 
 int disk_posix_open(struct disk *disk, const char *path, int flags, struct disk_file **ret_file);

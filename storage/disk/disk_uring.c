@@ -106,8 +106,8 @@ static void uring_flush(struct disk *disk)
         uring_signal_loop(uring);
 }
 
-/* Evaluates the `result` of a completion. Returns true if the operation must be submitted again.
- * Otherwise *ret_status is the status of the operation. */
+/* Applies the `result` of an io_uring completion to `op`. Returns true if the operation must be
+ * submitted again. Otherwise the operation has ended, and *ret_status is its status. */
 static bool uring_is_unfinished(struct disk_op *op, int result, int *ret_status)
 {
     if (uring_sync_is_next(op)) {

@@ -82,7 +82,10 @@ static struct page *page_at(const struct memory_pages *pages, size_t index)
     return block ? block->pages[index % BLOCK_PAGES] : NULL;
 }
 
-/* Return the address of a page pointer, after creating or unsharing its block. NULL: no memory. */
+/*
+ * Return the address of the pointer to page `index`, for changing it. First creates the page's
+ * block, or copies the block if it is shared. Returns NULL if memory runs out.
+ */
 static struct page **page_place(struct memory_pages *pages, size_t index)
 {
     struct memory_block *block = pages->blocks[index / BLOCK_PAGES];
@@ -99,7 +102,10 @@ static struct page **page_place(struct memory_pages *pages, size_t index)
     return &block->pages[index % BLOCK_PAGES];
 }
 
-/* Return an unshared page in which to write [at, at + len). NULL: no memory. */
+/*
+ * Return page `index` for a write to its bytes [at, at + len). First creates the page, or copies it
+ * if it is shared. Returns NULL if memory runs out.
+ */
 static struct page *page_to_write(struct memory_pages *pages, size_t index, size_t at, size_t len)
 {
     struct page **place = page_place(pages, index);
@@ -120,7 +126,7 @@ static struct page *page_to_write(struct memory_pages *pages, size_t index, size
     return *place = new;
 }
 
-/* Make room for this many pages in both lists, so that a sync needs no memory. */
+/* Make room for `pages` pages in both `now` and `synced`, so that a sync needs no memory. */
 static int reserve(struct memory_file *file, size_t pages)
 {
     size_t need = blocks_for(pages), capacity = file->capacity;
@@ -189,9 +195,9 @@ static bool is_zero(const uint8_t *data, size_t len)
     return len == 0 || (data[0] == 0 && memcmp(data, data + 1, len - 1) == 0);
 }
 
-/* Return whether a write would only unshare a page without changing it, or create a page of zeros.
- * Both are common: recovery rewrites many existing bytes, and new files of the write-ahead log are
- * all zeros. */
+/* Return whether the write can be skipped. That is so if it writes zeros to a missing page, or
+ * unchanged bytes to a shared page. Both are common: new files of the write-ahead log are all
+ * zeros, and recovery rewrites many existing bytes. */
 static bool is_needless(
     const struct memory_pages *pages, size_t index, size_t at, const uint8_t *data, size_t len)
 {
@@ -230,7 +236,7 @@ int memory_file_write(struct memory_file *file, uint64_t position, const void *d
     return 0;
 }
 
-/* Replace the bytes from `size` to the end of its block by zeros. */
+/* Zero the bytes from position `size` to the end of the block that contains this position. */
 static int clear_rest(struct memory_pages *pages, uint64_t size)
 {
     size_t at = (size_t)(size % PAGE), count = pages_for(size);

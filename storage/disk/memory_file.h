@@ -1,10 +1,10 @@
 /*
  * memory_file.h - the content of a file in memory. For disk_memory.c only.
  *
- * A file has the bytes that a process sees and, in `synced`, those that survive a power cut. Both
- * consist of pages, and 64 pages are a block. Blocks and pages have reference counts, and each is
- * copied before a write to it if it is shared. So a sync or a copy of the file takes a reference
- * for each MiB. Files that share blocks may be used by different threads at the same time.
+ * A file has two versions: `now` is what a process sees, and `synced` is what survives a power cut.
+ * Both consist of blocks of 64 pages. Blocks and pages have reference counts and are copied on
+ * write. So a sync or a copy of the file copies no data, and only takes one reference for each MiB.
+ * Files that share blocks may be used by different threads at the same time.
  */
 #ifndef STORAGE_DISK_MEMORY_FILE_H
 #define STORAGE_DISK_MEMORY_FILE_H
@@ -18,7 +18,7 @@
 struct memory_block;
 
 struct memory_pages {
-    struct memory_block **blocks; /* NULL: zeros */
+    struct memory_block **blocks; /* a NULL block consists of zeros */
     size_t count;                 /* number of pages; the rest of the file is zeros */
     uint64_t size;                /* file size, which may extend beyond the last page */
 };
@@ -29,8 +29,8 @@ struct memory_file {
     size_t capacity; /* allocated length of both `blocks` arrays */
 };
 
-/* Return the bytes in all pages before position `end`, or in all pages of the file. Pages of zeros
- * count too. */
+/* Return a size in bytes, counted in whole pages, including pages of zeros. memory_file_bytes_for
+ * counts the pages up to position `end`. memory_file_bytes counts all pages of the file. */
 uint64_t memory_file_bytes_for(uint64_t end);
 uint64_t memory_file_bytes(const struct memory_file *file);
 
@@ -45,8 +45,8 @@ int memory_file_truncate(struct memory_file *file, uint64_t size) MUST_CHECK;
 void memory_file_sync(struct memory_file *file);
 /* Make at least this range survive a power cut. -ENOMEM: only a part of it may survive. */
 int memory_file_sync_range(struct memory_file *file, uint64_t position, size_t len) MUST_CHECK;
-/* Fill the empty file `to` with the content of `file`; with `power_cut`, only with the synced
- * content. -ENOMEM: `to` stays empty. */
+/* Copy `file` into the empty file `to`. With `power_cut`, copy only the synced content. After
+ * -ENOMEM, `to` is still empty. */
 int memory_file_copy(
     const struct memory_file *file, bool power_cut, struct memory_file *to) MUST_CHECK;
 void memory_file_done(struct memory_file *file);

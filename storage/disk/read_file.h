@@ -5,8 +5,8 @@
 #include "protocol/base/bytes.h"
 #include "protocol/base/check.h"
 
-/* Read a file, a pipe or a device to its end, into the empty `text`. Returns 0; -EFBIG if there are
- * more than `size_max` bytes; or another -errno, which may leave partial data in `text`. */
+/* Read a file, a pipe or a device to its end, into `text`, which must be empty. Returns 0 or
+ * -errno; -EFBIG means more than `size_max` bytes. After an error, `text` may hold partial data. */
 int read_file(const char *path, size_t size_max, struct out *text) MUST_CHECK;
 
 #endif

@@ -60,7 +60,7 @@ void log_destroy(struct log *log)
 {
     struct log_body *body = log->body;
     while (list_pop(&log->waiters))
-        continue; /* list_pop unlinks each waiter, so a later cancel by its owner does no harm */
+        continue; /* unlink the waiters, so that a later log_wait_cancel does no harm */
     if (log->virtual_ops) {
         mem_free(log);
         return;
@@ -191,7 +191,7 @@ uint64_t log_bytes_from(const struct log *log, int64_t offset)
             bytes += meta->size;
             continue;
         }
-        if (offset < meta->end_offset) /* both factors are below 2^32 */
+        if (offset < meta->end_offset) /* no overflow: both factors are below 2^32 */
             bytes += meta->size * (uint64_t)(meta->end_offset - offset) / offsets;
         break;
     }
@@ -207,7 +207,7 @@ struct segment *log_unwritten_segment(const struct log *log)
     return i < body->segment_count ? body->segments[i] : NULL;
 }
 
-/* Set the state of a segment whose file is complete, and add its size to log->size_bytes. */
+/* Mark a segment as completely written to its file, and add its size to log->size_bytes. */
 static void segment_set_written(struct segment *segment)
 {
     segment->written = segment->allocated = segment->meta.size;
@@ -347,8 +347,10 @@ struct segment *log_add_large_batch(
     segment->meta.flags |= SEGMENT_LARGE_BATCH;
     segment_add_batch(segment, batch, lsn);
     segment->written = segment->allocated = segment->meta.size;
-    /* Set this in a replay, too, without looking for the file. If the file is missing, a later
-     * record of the write-ahead log drops this segment, for example by deleting the topic. */
+    /*
+     * A replay also sets `created`, without checking that the file exists. The file can be missing
+     * only if a later record of the write-ahead log drops this segment, as a topic deletion does.
+     */
     segment->created = true;
     if (generation > body->generation)
         body->generation = generation;
@@ -522,9 +524,8 @@ void log_raise_start(struct log *log, int64_t offset, uint64_t lsn)
     completion_wake_when_durable(log, lsn);
 }
 
-/* Find the segments that cover the offsets [from, to), and return their indexes [first, end).
- * Return false if no segments cover exactly these offsets, or if the active segment is one of
- * them. */
+/* Find the consecutive segments that cover exactly the offsets [from, to). Their indexes are
+ * [*ret_first, *ret_end). Return false if there are none, or if they include the active segment. */
 static bool log_find_segments(
     const struct log_body *body, int64_t from, int64_t to, size_t *ret_first, size_t *ret_end)
 {

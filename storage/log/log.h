@@ -31,8 +31,8 @@
 
 /* A record batch that is in the ring buffer of the write-ahead log. */
 struct ring_entry {
-    uint64_t lsn;     /* position of the batch's record in the write-ahead log */
-    uint64_t end_lsn; /* position in the write-ahead log after the write batch of this batch */
+    uint64_t lsn;     /* position of the batch in the write-ahead log */
+    uint64_t end_lsn; /* end of the write batch (one log_commit) that contained this record batch */
     int64_t base_offset;
     uint32_t len;
     uint32_t last_offset_delta : 31;
@@ -40,8 +40,8 @@ struct ring_entry {
     uint32_t durable : 1;
 };
 
-/* Return the ring entry for a committed append. It describes the append's record batch `view`,
- * which is in the ring buffer of the write-ahead log. */
+/* Return the ring entry for an append that was just committed. `view` is the append's record batch
+ * in the ring buffer of the write-ahead log. */
 static inline struct ring_entry ring_entry_of(const struct write_batch *writes,
     const struct write_batch_append *append, const struct batch_view *view)
 {
@@ -67,27 +67,29 @@ struct log_body {
     struct ring_entry *entries;        /* a circular queue; capacity is a power of two or 0 */
     uint32_t capacity, head, count;
     uint32_t written, visible; /* counters of ring entries; see the top of this file */
-    /* The heap that contains the log: writeback.ready or writeback.busy. The key is the lsn of the
-     * first unwritten entry. NULL: all entries are written. */
+    /* The write-back queue that the log is in: writeback.ready or writeback.busy. The log's key
+     * there is the lsn of its first unwritten entry. NULL: all entries are written. */
     struct heap *writeback_heap;
     struct heap_node writeback_node;
-    /* The heap that contains the log: logs_until_written or logs_until_durable. The key is the
-     * end_lsn of the first invisible entry. NULL: all entries are visible. */
+    /*
+     * The queue in which the log waits for its high watermark to rise: logs_until_written or
+     * logs_until_durable. The key is the end_lsn of its first invisible entry. NULL: there is none.
+     */
     struct heap *visible_heap;
     struct heap_node visible_node;
     struct list wake_link;    /* in storage->wakes */
     struct list changed_link; /* in storage->changed_logs */
     uint64_t changed_lsn;
-    uint32_t users;         /* number of jobs, write batches, reads and removals that use the log */
-    bool busy;              /* a job changes the files, or the removal of old ones is pending */
+    uint32_t users; /* number of jobs, write batches, reads and removals that use the log */
+    bool busy; /* a job is changing the log's files, or an old directory must be removed first */
     bool directory_made;    /* the log's directory exists */
     struct list scrub_link; /* in removals.scrubs if the directory may have orphaned files */
-    /* in removal.blocked while the log waits until an old directory of its name is removed */
+    /* in removal.blocked while a deleted log's directory of the same name is being removed */
     struct list blocked_link;
     int64_t first_dirty;  /* first offset that compaction has not cleaned */
     int64_t flush_offset; /* end offset when the last sync was requested; for flush.messages */
-    uint32_t generation;  /* highest generation of its segment files since the start */
-    bool kept;            /* see log_set_cleanable */
+    uint32_t generation;  /* highest generation number in its file names since the start */
+    bool kept;            /* compaction must keep all records; see log_set_cleanable */
     bool scrub_running;   /* a job searches the directory for orphaned files */
     bool uncleanable;     /* compaction has failed; no compaction before the next start */
     bool damaged;         /* appends fail, and so do reads at or above damaged_offset */
@@ -126,9 +128,9 @@ struct segment *log_add_batch(struct log *log, const struct batch_view *batch, u
 void log_add_entry(struct log *log, const struct ring_entry *entry);
 /* Return entry `index` of the log's queue of ring entries; 0 is the oldest. */
 const struct ring_entry *log_entry(const struct log *log, uint32_t index);
-/* Search the ring entries that are not written back yet, and return the index of the entry that
- * contains `offset`. If `offset` is between two of these entries, return the later one. If it is
- * below all of them, return the number of entries. */
+/* Return the index of the ring entry that contains `offset`. Only entries that are not written back
+ * yet are searched. If `offset` is in a gap between two entries, return the later entry. If
+ * `offset` is below all searched entries, return body->count. */
 uint32_t log_entry_find(const struct log *log, int64_t offset);
 /* Remove the ring entries of batches that consumers can see and that are also in their segment's
  * file. */
@@ -147,8 +149,8 @@ int log_replace(struct log *log, int64_t from, int64_t to, const struct segment_
 /* Drop all segments of a log whose topic was deleted. Its directory is removed once `lsn` is
  * durable. */
 void log_delete(struct log *log, uint64_t lsn);
-/* Count the ring entries of dropped segments as written back, because they need no write any more.
- * No worker job may be writing the log's files. */
+/* Mark the ring entries of dropped segments as written back, because their data is no longer
+ * needed. Must not be called while a worker job writes the log's files. */
 void log_skip_dropped_entries(struct log *log);
 /* Return the segment that contains `offset`. If compaction has removed this offset, return the next
  * segment above it. NULL: there is none. */
@@ -164,8 +166,8 @@ int log_add_segment(struct log *log, const struct segment_metadata *meta) MUST_C
  * `users`. */
 void log_release_segment(struct segment *segment);
 
-/* Mark the log as busy while a worker job changes its files. Only one such job may run for a log.
- * When the mark is cleared, log_skip_dropped_entries runs. */
+/* Set or clear the mark that a worker job is changing the log's files. Only one such job may run
+ * for a log. Clearing the mark also calls log_skip_dropped_entries. */
 void log_set_busy(struct log *log, bool busy);
 /* Keep the log and its topic in memory until log_release. */
 void log_hold(struct log *log);

@@ -39,8 +39,9 @@ struct producer_table {
 struct producer_batch {
     int64_t last_offset;
     int64_t append_ms; /* append time; -1 if the topic uses CreateTime */
-    /* position in the write-ahead log after this batch; 0: recovered at the start, so it is
-     * durable */
+    /*
+     * position in the write-ahead log after this batch; 0 for a recovered batch, which is durable
+     */
     uint64_t lsn;
     int32_t last_sequence, offset_delta;
 };
@@ -87,8 +88,8 @@ struct producer *producers_find(const struct producers *producers, int64_t id);
 void producer_set_open(struct producer *producer, struct open_transaction *open);
 struct producer_state producer_state(const struct producer *producer);
 
-/* Call `each` for all producers in the order of their ids. `last_offset`: last offset of the
- * producer's newest batch with records, or -1. */
+/* Call `each` for all producers in the order of their ids. `each` gets the last offset of the
+ * producer's newest batch with records, or -1 if there is no such batch. */
 void producers_each(const struct producers *producers,
     void (*each)(void *context, int64_t id, int16_t epoch, int64_t last_offset), void *context);
 

@@ -486,7 +486,7 @@ struct log_read_state {
     struct buffer *buffer;
 };
 
-/* Return the status of a read. It is -EBADMSG if damage ended the read before the first batch. */
+/* Return `status`, or -EBADMSG if the read found no batch because it had to stop at damage. */
 static int log_read_status(
     const struct read_limits *limits, int64_t end_offset, const struct buffer *buffer, int status)
 {
@@ -513,7 +513,7 @@ static bool read_job_prefetch(struct read_job *job, size_t max_bytes)
     size_t len = prefetch_len(reader, from, max_bytes);
     if (len == 0 || job->damage.end_position > 0 ||
         reader->disk->prefetch(reader->file, from, len) < 0 ||
-        !segment_reader_is_cached(reader, from)) /* as on a file system without RWF_NOWAIT */
+        !segment_reader_is_cached(reader, from)) /* e.g. the file system lacks RWF_NOWAIT */
         return false;
     uint64_t verified = reader->limit > from ? reader->limit - from : 0;
     return verified >= len || read_job_verify_more(job, job->offset, len - (size_t)verified) == 0;

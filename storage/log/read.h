@@ -2,9 +2,10 @@
  * read.h - jobs that read one segment file. read.c uses them for fetches, time_lookup.c to search
  * for timestamps. Only for files in storage/.
  *
- * A read job runs in the worker pool. It opens the file, loads the footer or builds the index if
- * they are missing, and verifies the bytes that it reads. If none of this is needed and the data is
- * in the page cache, the read runs on the event loop, without a job.
+ * A read job runs in the worker pool. It opens the file if necessary. If the index is not in
+ * memory, the job loads it from the footer or builds it. The job also verifies the bytes that it
+ * reads. If none of this is needed and the data is in the page cache, the read runs on the event
+ * loop, without a job.
  */
 #ifndef STORAGE_LOG_READ_H
 #define STORAGE_LOG_READ_H
@@ -29,14 +30,14 @@ struct read_job {
     struct disk *disk;
     struct log *log;
     struct segment *segment; /* NULL: the job needs no file */
-    /* reader of the segment file; the bytes from `location` up to reader.limit are verified */
+    /* reads the segment file; the bytes from `location` up to reader.limit are already verified */
     struct segment_reader reader;
     struct batch_location location;
     struct verifier verifier;
     struct epoch_start *epochs;
     struct verified_ranges known; /* damaged ranges that were known before the job */
     struct damage damage; /* damage that starts at reader.limit; end_position 0: no damage */
-    /* this process wrote the bytes from this position on, so they are valid */
+    /* bytes from this position on were written by this process and need no verification */
     uint64_t fresh_from;
     uint64_t digest;
     char *footer_path; /* set if the footer must be loaded */
@@ -48,7 +49,7 @@ struct read_job {
     uint32_t step; /* minimum distance between the entries of a new index, in bytes */
     char *path;    /* set if the file must be opened */
     bool opened, built;
-    bool hint; /* remember `location` as the segment's hint for the next read */
+    bool hint; /* remember `location` in the segment, so that the next read can start there */
     struct index index;
     int status;
     /* Runs in the worker pool when the file is open and `location` is known. */
@@ -61,7 +62,7 @@ struct read_job {
 };
 
 void reads_init(struct storage *storage);
-/* Free all jobs. No job may be running in the worker pool. */
+/* Free all read jobs. Requires that none of them is running in the worker pool. */
 void read_done(struct storage *storage);
 bool read_idle(const struct storage *storage);
 
@@ -73,10 +74,10 @@ bool read_job_find_time(const struct segment *segment, int64_t time, struct batc
 /* Return a reader for the part of the segment that is in its file now. If `nowait` is set, the
  * reader returns -EAGAIN instead of waiting for the disk. */
 struct segment_reader segment_reader_of(const struct segment *segment, bool nowait);
-/* Only a job's callback `run` may call these functions. They work like segment_reader_locate,
- * segment_reader_walk and segment_reader_read from job->location on, but first verify the bytes
- * that they need. read_job_locate skips damage before `offset`. -EBADMSG: the requested batch is
- * damaged. */
+/* These functions work like segment_reader_locate, segment_reader_walk and segment_reader_read.
+ * They start at job->location, and first verify the bytes that they need. Call them only from a
+ * job's `run` callback. read_job_locate skips damage before `offset`. -EBADMSG: the requested batch
+ * is damaged. */
 int read_job_locate(struct read_job *job, int64_t offset) MUST_CHECK;
 int read_job_walk(struct read_job *job,
     bool (*each)(

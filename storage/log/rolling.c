@@ -5,8 +5,8 @@
 #include "protocol/kafka/batch.h"
 #include "storage/storage_internal.h"
 
-/* Return a pseudo-random number below `below`. It depends only on the segment, so a replay gets the
- * same number. */
+/* Return a pseudo-random number in [0, below). It depends only on the log's id and the segment's
+ * base offset, so a replay gets the same number. */
 static int64_t segment_jitter(const struct log *log, const struct segment *segment, int64_t below)
 {
     uint64_t x = ((uint64_t)log->body->id << 40) ^ (uint64_t)segment->meta.base_offset;
@@ -37,8 +37,8 @@ static uint64_t segment_size_max(const struct log *log)
     return limit && limit < (uint64_t)wanted ? limit : (uint64_t)wanted;
 }
 
-/* Return whether retention.ms would delete the older timestamp much too late if it shared a segment
- * with the newer one. */
+/* Return whether two timestamps are too far apart for one segment. Retention would then keep the
+ * older record much longer than retention.ms. */
 static bool are_far_apart(const struct topic_config *config, int64_t older, int64_t newer)
 {
     return (config->cleanup_policy & CLEANUP_DELETE) && config->retention_ms >= 0 && older >= 0 &&
@@ -52,7 +52,7 @@ static bool retention_needs_roll(const struct log *log, int64_t first, int64_t n
     const struct topic_config *config = &log->topic->config;
     if (log->body->segment_count >= ROLLING_SEGMENTS_MAX)
         return false;
-    /* A segment begun while a clock was far ahead would otherwise never expire. */
+    /* Roll if the first timestamp is far ahead: a wrong clock would keep the segment for ever. */
     if (next >= 0 && first > next && first - next > year_ms)
         return are_far_apart(config, next, first);
     return config->retention_ms < config->segment_ms && are_far_apart(config, first, next);

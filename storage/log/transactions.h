@@ -47,8 +47,8 @@ struct transactions {
 };
 
 struct transactions *transactions_create(struct transaction_table *table);
-/* Free all transactions. Accepts NULL. Producers still point to their open transactions, so don't
- * use these producers any more. */
+/* Free all transactions. Accepts NULL. The log's producers keep dangling pointers to their open
+ * transactions, so they must not be used afterwards. */
 void transactions_destroy(struct transactions *transactions);
 
 static inline bool transaction_table_is_full(const struct transaction_table *table)
@@ -65,9 +65,9 @@ void transactions_end(struct transactions *transactions, struct open_transaction
 /* Remove ended transactions whose marker is below `offset`, the high watermark. The last stable
  * offset may then rise above their first offsets. */
 void transactions_show(struct transactions *transactions, int64_t offset);
-/* Return the first offset of the oldest transaction in `unstable`, the transactions whose end
- * consumers can't see yet. Returns INT64_MAX if there is none. The last stable offset can't be
- * higher. Accepts NULL. */
+/* Return the first offset of the oldest transaction whose commit or abort marker is not visible to
+ * consumers yet, or INT64_MAX if there is none. This offset is the upper limit of the last stable
+ * offset. Accepts NULL. */
 int64_t transactions_unstable(const struct transactions *transactions);
 /* Remove aborted transactions whose marker is below `offset`, the log start offset. Accepts
  * NULL. */

@@ -27,7 +27,7 @@ static int64_t real_wall_ms(struct clock *clock)
     return read_ms(CLOCK_REALTIME);
 }
 
-/* Unlike CLOCK_MONOTONIC, CLOCK_BOOTTIME goes on while the machine is suspended. */
+/* Use CLOCK_BOOTTIME, because CLOCK_MONOTONIC stops while the machine is suspended. */
 static int64_t real_boot_ms(struct clock *clock)
 {
     return read_ms(CLOCK_REALTIME) - read_ms(CLOCK_BOOTTIME);

@@ -1,10 +1,11 @@
 /*
  * clock.h - the interface to time: the system clocks, or simulated ones in tests.
  *
- * monotonic_ns never goes back; use it for deadlines. wall_ms is Unix time in milliseconds; it
- * jumps when the system time is set, so use it only for timestamps that users see or that are
- * stored, and find their age with clock_steps.h. boot_ms is the wall-clock time at which the
- * machine has booted: it changes, beyond rounding, only when the system time is set.
+ * - monotonic_ns never goes back. Use it for deadlines.
+ * - wall_ms is Unix time in milliseconds. It jumps when the system time is set. So use it only for
+ *   timestamps that are shown or stored, and compute their age with clock_steps.h.
+ * - boot_ms is the wall-clock time at which the machine booted. Apart from rounding, it changes
+ *   only when the system time is set.
  */
 #ifndef STORAGE_PLATFORM_CLOCK_H
 #define STORAGE_PLATFORM_CLOCK_H
@@ -34,8 +35,8 @@ static inline int64_t clock_boot_ms(struct clock *clock)
     return clock->boot_ms(clock);
 }
 
-/* Returns whether the time is in 2020 or later. Without a battery, a clock begins in 1970, in 2000
- * or in another year before that. */
+/* Returns whether the time is plausible: in 2020 or later. A machine without a clock battery boots
+ * with an earlier year, such as 1970 or 2000. */
 static inline bool clock_is_set(int64_t wall_ms)
 {
     return wall_ms >= INT64_C(1577836800000);

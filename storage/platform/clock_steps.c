@@ -37,7 +37,9 @@ static void undo_forward(struct clock_steps *steps, int64_t by_ms)
 
 int64_t clock_steps_update(struct clock_steps *steps, struct clock *clock)
 {
-    /* Read the wall clock first. Otherwise a step between the reads would count as elapsed time. */
+    /*
+     * Read the wall clock before the boot time, so a jump in between isn't taken as elapsed time.
+     */
     steps->now_ms = clock_wall_ms(clock);
     int64_t by_ms = clock_boot_ms(clock) - steps->boot_ms;
     if (by_ms > -CLOCK_STEP_MIN_MS && by_ms < CLOCK_STEP_MIN_MS) {
@@ -67,7 +69,10 @@ int64_t clock_steps_age_ms(const struct clock_steps *steps, int64_t time_ms)
         return int64_max(steps->now_ms - steps->since_ms, 0);
     for (int i = 0; i < steps->count; i++) {
         const struct clock_step *step = &steps->forward[i];
-        /* Timestamps from other machines keep advancing from this clock's old time. */
+        /*
+         * Also shift times up to what the clock would show now without this jump: other machines
+         * may still produce such timestamps.
+         */
         int64_t from_ms = int64_max(step->from_ms, steps->now_ms - step->by_ms);
         if (time_ms <= from_ms && time_ms < step->to_ms)
             time_ms = int64_min(time_ms + step->by_ms, step->to_ms);

@@ -101,9 +101,10 @@ struct disk_table {
      * returns an error if a page of this file system could not be written since the file was
      * opened, even a page of another program. */
     int (*sync_all)(struct disk_file *file);
-    /* Returns an id of the file system of a DISK_WRITE file, or 0. An id promises that there
-     * sync_all, followed by the sync of one file, is as good as syncing every file and directory,
-     * and reports the same errors. Does not block. May be NULL. */
+    /* Returns a nonzero id of the file system if syncfs is reliable on it, else 0. Reliable means
+     * that sync_all, followed by the sync of one file, is as good as syncing every file and
+     * directory, and reports the same errors. The file must have DISK_WRITE. Does not block. May be
+     * NULL. */
     uint64_t (*sync_all_id)(struct disk_file *file);
     int (*rename)(struct disk *disk, const char *from, const char *to);
     int (*remove)(struct disk *disk, const char *path); /* removes a file or an empty directory */
@@ -112,8 +113,8 @@ struct disk_table {
      * the lock. Tries for a second, because a killed process keeps its lock until its last write
      * has ended. */
     int (*lock)(struct disk_file *file);
-    /* Returns true if I/O may use a page cache: the file was opened without DISK_DIRECT, or its
-     * file system does not support direct I/O, or it may be a network share. */
+    /* Returns true if I/O may go through a page cache. This is so for a file opened without
+     * DISK_DIRECT, on a file system without direct I/O, and on what may be a network share. */
     bool (*is_buffered)(struct disk_file *file);
     /* Returns an id of the running kernel and the device under the file, or 0 if unknown. If two
      * processes get the same id, the machine did not crash in between, so the second process sees
@@ -132,12 +133,13 @@ struct disk_table {
     int (*poll_descriptor)(struct disk *disk);
     /* Calls `done` for every completed operation. */
     void (*poll)(struct disk *disk);
-    /* Returns whether no operation is in flight. Only the disks of a server have this function. */
+    /* Returns whether no operation is in flight. NULL for disks that a server never uses. */
     bool (*is_idle)(const struct disk *disk);
     /* Frees the disk. No operation may be in flight. */
     void (*destroy)(struct disk *disk);
-    /* Cleans up after the disk's scope has failed (scope.h): waits for operations in flight, ends
-     * the thread, and closes what scope_free does not. Only the disks of a server have it. */
+    /* Cleans up after a fatal error in the scope (scope.h) that owns the disk: waits for operations
+     * in flight, ends the thread, and closes the resources that scope_free does not know. NULL for
+     * disks that a server never uses. */
     void (*abandon)(struct disk *disk);
 };
 

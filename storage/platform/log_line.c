@@ -1,4 +1,4 @@
-/* log_line.c - formats dates without the C library, which would look for time zone files. */
+/* See log_line.h. Dates are formatted without the C library, which would read time zone files. */
 #include "storage/platform/log_line.h"
 
 #include <stdio.h>

@@ -47,7 +47,7 @@ static void check_log_message(void *context, enum log_level level, const char *l
     check->events->say(check->events->context, level, line);
 }
 
-/* No event loop runs, so no job may be submitted. */
+/* Abort: the check runs no event loop, so storage must never submit a job. */
 static void check_submit_job(struct work *work, struct work_job *job)
 {
     CHECK(false);
@@ -183,8 +183,9 @@ static int check_count_records(struct segment_check *current)
     return 0;
 }
 
-/* List the damaged ranges, except those of deleted records. A replay with a larger segment size can
- * put retained records into a file that retention has removed, after a hole. */
+/* List the damaged ranges, except those that contain only deleted records. These can be harmless
+ * holes: a replay with a larger segment size may recreate a file that retention has removed, and
+ * write only the retained records to it. */
 static void check_list_damages(struct segment_check *current)
 {
     const struct verified_ranges *verified = &current->verifier.verified;

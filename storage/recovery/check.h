@@ -19,7 +19,7 @@ enum check_footer {
     CHECK_FOOTER_NONE,    /* the segment is not finalized yet, so it needs no footer */
     CHECK_FOOTER_WHOLE,   /* the footer is valid */
     CHECK_FOOTER_MISSING, /* the file of the footer is missing; the broker creates it again */
-    CHECK_FOOTER_BAD,     /* the footer is damaged or of another segment; the broker replaces it */
+    CHECK_FOOTER_BAD,     /* the footer is damaged or for another segment; the broker replaces it */
 };
 
 /* The results for one segment. Valid only until check_events.segment returns. */
@@ -27,7 +27,7 @@ struct check_segment {
     int64_t base_offset, end_offset;
     uint64_t size, records, batches; /* `records` and `batches` count only readable batches */
     enum check_footer footer;
-    const struct damage *damages; /* damaged ranges with retained records, in ascending order */
+    const struct damage *damages; /* damaged ranges, ascending, except those of deleted records */
     size_t damage_count;
     int status; /* an error if the file can't be read; then the other results are unknown */
 };
@@ -54,20 +54,24 @@ struct check_totals {
     uint64_t logs, segments, records, bytes;
     uint64_t damages, offsets_damaged; /* number of damaged ranges, and number of offsets in them */
     uint64_t errors;                   /* number of messages with level LOG_ERROR */
-    /* the broker would start only with --accept-loss; the results are for such a start */
+    /* the broker would start only with --accept-loss, so the check has used that option */
     bool refused;
     bool unclean; /* the broker was not stopped cleanly */
     uint32_t format;
 };
 
-/* Check the data directory. Returns 0 if the check is complete, even if it found damage. -ENOENT:
- * the directory does not exist; -EPROTO: it belongs to another program or to a newer version;
- * -EBUSY: a broker uses it; or the error of a system call that failed. Each error is logged. */
+/* Check the data directory. Returns 0 if the check ran to its end, even if it found damage.
+ * Otherwise logs and returns the error of a system call, or:
+ * - -ENOENT: the directory does not exist.
+ * - -EPROTO: the directory belongs to another program or to a newer version.
+ * - -EBUSY: a broker uses the directory. */
 int storage_check(const char *dir, struct disk *base, const struct check_events *events,
     struct check_totals *ret) MUST_CHECK;
 
-/* Look for a segment file that the recovered state needs, but that is missing or too short. Returns
- * its path, which the caller frees, or NULL: there is none, or the recovery fails. Logs nothing. */
+/*
+ * Look for a segment file that is missing or too short after a recovery. Returns its path, which
+ * the caller frees. Returns NULL if there is no such file or if the recovery fails. Logs nothing.
+ */
 char *storage_find_incomplete_file(const char *dir, struct disk *base) MUST_CHECK;
 
 #endif

@@ -38,8 +38,8 @@
 #include "storage/storage_internal.h"
 #include "storage/wal/durability_rules.h"
 
-/* A checkpoint for config.checkpoint_bytes waits until the write-ahead log has grown by this many
- * times the size of the state, or by GROWN_ENOUGH bytes. */
+/* config.checkpoint_bytes triggers a checkpoint only if the write-ahead log has also grown by
+ * GROWN_TIMES times the size of the last checkpoint file, or by GROWN_ENOUGH bytes. */
 enum { GROWN_TIMES = 4, GROWN_ENOUGH = 64 << 20 };
 
 /* ---- encoding the state ---------------------------------------------------------------------- */
@@ -112,8 +112,8 @@ static void checkpoint_load_producers(struct log *log, struct cursor *cursor, ui
 static int checkpoint_load_log(struct storage *storage, struct cursor *cursor, uint32_t format)
 {
     struct log *log = topics_log_by_id(storage, cursor_u32(cursor));
-    /* Return an error if this log was loaded before. start_offset and end_offset don't show that,
-     * because entries of the key-value store, which are loaded first, may have raised both. */
+    /* Refuse a log that was already loaded. Its offsets can't reveal that, because the key-value
+     * store is loaded first and may have raised start_offset and end_offset. */
     if (!log || log->body->segment_count || log->body->epochs.count)
         return -EUCLEAN;
     struct log_body *body = log->body;
@@ -302,15 +302,15 @@ static bool sync_job_start(struct storage *storage)
     return true;
 }
 
-/* A segment that the syncfs covers. Its file stays open until the syncfs ends, so that the file can
- * still report its own errors. */
+/* A segment that is synced by syncfs instead of individually. Its file stays open until the syncfs
+ * ends, so that a later sync of this file can still report a write error. */
 struct taken_segment {
     struct segment *segment;
     bool name_dirty;
 };
 
-/* Syncs the whole file system, which writes all files at once. Where that is not as good as a sync
- * of each file (disk_table.sync_all_id), each file is synced afterwards, too. */
+/* A job that syncs the whole file system, which writes all files at once. If syncfs is not reliable
+ * on this file system (disk_table.sync_all_id), each file is also synced afterwards. */
 struct syncfs_job {
     struct work_job work;
     struct storage *storage;
@@ -325,7 +325,7 @@ static void syncfs_run(struct work_job *work)
 {
     struct syncfs_job *job = container_of(work, struct syncfs_job, work);
     job->status = DURABILITY_RULE(SYNC_ALL) ? job->disk->table->sync_all(job->file) : 0;
-    /* ext4 without a journal writes metadata after syncfs has flushed the cache of the device. */
+    /* Flush the device again: ext4 without a journal writes metadata after the flush of syncfs. */
     if (job->status == 0 && job->taken_count)
         job->flush_status = job->disk->table->sync(job->file);
 }
@@ -346,8 +346,8 @@ static void syncfs_job_free(struct checkpoint *checkpoint)
     checkpoint->syncfs_job = NULL;
 }
 
-/* Queue the covered segments for individual syncs. Later checkpoints do not rely on syncfs: it
- * reports an error only once, and this one may belong to a segment written meanwhile. */
+/* Fall back to syncing each segment after a failed syncfs. Later checkpoints do so too: syncfs
+ * reports an error only once, and the error may concern a segment that was written meanwhile. */
 static void syncfs_failed(const struct syncfs_job *job)
 {
     struct storage *storage = job->storage;
@@ -385,9 +385,9 @@ static void syncfs_done(struct work_job *work)
     storage_close_step(storage);
 }
 
-/* Mark the segments that the syncfs covers as clean. Do this before it starts, so that a write
- * during the syncfs marks its segment as dirty again. Compare file system ids, because the
- * directory of a log can be a link to another file system. */
+/* Mark the segments on file system `id` as clean, because the syncfs will cover them. Do this
+ * before the syncfs starts, so that a write during it marks the segment as dirty again. Other
+ * segments are skipped: the directory of a log can be a link to another file system. */
 static void syncfs_take_segments(struct syncfs_job *job, uint64_t id)
 {
     struct storage *storage = job->storage;
@@ -532,8 +532,8 @@ static void checkpoint_start(struct storage *storage, bool clean)
         wal_want_durable(storage->wal, checkpoint->next_lsn);
 }
 
-/* Return whether the write-ahead log has grown enough for a checkpoint. If config.checkpoint_bytes
- * is small, a large state is not encoded more often than its size justifies. */
+/* Return whether the write-ahead log has grown enough for a checkpoint. A large state requires more
+ * growth, so that a small config.checkpoint_bytes does not encode it too often. */
 static bool checkpoint_has_grown(const struct storage *storage)
 {
     uint64_t grown = wal_appended(storage->wal) - storage->checkpoint.lsn;

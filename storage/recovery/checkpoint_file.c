@@ -133,7 +133,7 @@ bool checkpoint_file_read_first(struct disk *disk, const char *dir, struct out *
     size_t len;
     char *path = checkpoint_file_path(dir, 1);
     bool first = disk->table->open(disk, path, DISK_READ, &file) == 0;
-    if (first) { /* check the generation first: a later body can be large */
+    if (first) { /* check the generation first, to avoid reading a large body in vain */
         first =
             disk->table->read(file, 0, head, sizeof(head), &len) == 0 && le_get64(head + 16) == 1;
         disk->table->close(file);

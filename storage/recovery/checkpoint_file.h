@@ -45,8 +45,8 @@ int checkpoint_file_write(
  * or a crash interrupted their write. -ENOENT: none of the files is valid. */
 int checkpoint_file_read(struct disk *disk, const char *dir, struct checkpoint_header *ret_head,
     struct out *ret_body, int *ret_invalid) MUST_CHECK;
-/* Return whether meta.a still holds the directory's first checkpoint, and if so read its body. The
- * caller frees ret_body in any case. */
+/* Read the body of meta.a if that file still holds the first checkpoint ever written in `dir`.
+ * Returns whether it does. The caller frees ret_body in any case. */
 bool checkpoint_file_read_first(struct disk *disk, const char *dir, struct out *ret_body);
 /* Write the same contents to the file of this generation again, and sync the file. A start calls
  * this because the contents that it has read may not be durable (disk_rewrite.h). */

@@ -6,7 +6,7 @@
 
 #include "storage/platform/disk.h"
 
-/* Zeroed: an empty listing. */
+/* A list of file names. A zeroed struct is an empty list. */
 struct listing {
     char **names;
     size_t count, capacity;

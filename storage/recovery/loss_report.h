@@ -1,6 +1,6 @@
 /*
- * loss_report.h - counts the records that a start with accept_loss can't recover, and logs for each
- * log and each kind of entry what was lost. Only for files in storage/.
+ * loss_report.h - counts and logs the records that a start with accept_loss can't recover. The
+ * report has a line for each partition and for each kind of key-value entry. Only for storage/.
  */
 #ifndef STORAGE_RECOVERY_LOSS_REPORT_H
 #define STORAGE_RECOVERY_LOSS_REPORT_H
@@ -24,7 +24,7 @@ struct loss_report {
     } * logs;
     size_t log_count, log_capacity;
     uint64_t kinds[STORE_KINDS]; /* kinds[k]: number of lost puts of kind k; k = 0: unknown kind */
-    uint64_t more;               /* lost batches of logs beyond LOSS_REPORT_LOGS_MAX */
+    uint64_t more;               /* lost batches of the logs that did not fit into `logs` */
 };
 
 /* Add a lost record. `begin`: the first bytes of its payload, which may be damaged. */

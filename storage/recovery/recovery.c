@@ -71,7 +71,7 @@ struct recovery {
     struct listing files; /* names in the data directory, sorted */
     struct list runs;
     uint64_t run_bytes;
-    struct out spare[REPLAY_SPARE_MAX]; /* buffers for reuse; fresh memory is slow to touch */
+    struct out spare[REPLAY_SPARE_MAX]; /* buffers for reuse, which avoids page faults */
     size_t spare_count;
     uint64_t records;
     struct loss_report loss_report;
@@ -189,7 +189,7 @@ static int directory_is_usable(const struct recovery *recovery)
     return 0;
 }
 
-/* Warn of a backup or a data directory that was copied into this directory instead of over it. */
+/* Warn if a subdirectory holds a backup or a data directory, probably copied there by mistake. */
 static void directory_warn_of_nested(const struct recovery *recovery)
 {
     struct storage *storage = recovery->storage;
@@ -287,8 +287,8 @@ static bool format_is_incomplete(const char *text)
     return !text[0] || (text[0] >= '1' && text[0] <= '9' && !text[1]);
 }
 
-/* Return whether write-ahead files exist. They are created after millrace.format, so this file must
- * have existed, too. */
+/* Return whether any write-ahead file exists. These files are created after millrace.format, so
+ * they prove that millrace.format was once complete. */
 static bool directory_was_used(struct recovery *recovery)
 {
     bool used = false;
@@ -517,16 +517,16 @@ static int replay_batch(struct recovery *recovery, uint64_t lsn, const struct wa
         damaged = true;
     }
     struct segment *before = log_active_segment(log), *segment = log_add_batch(log, &view, 0);
-    /* With different segment limits, the previous process may have appended this batch to `before`.
-     * An empty write makes writeback_truncate_files cut off the rest of that file. */
+    /* The previous process may have had other segment limits, and appended this batch to the file
+     * of `before`. Queue an empty write, so that writeback_truncate_files trims that file. */
     if (before && before != segment && before->unchecked &&
         !(before->meta.flags & SEGMENT_LARGE_BATCH)) {
         int status = replay_run_add(recovery, log, before, bytes_of("", 0));
         if (status < 0)
             return status;
     }
-    /* Trust no byte of this segment, although this process writes it: readers must verify it, so
-     * that they find the damaged batch. */
+    /* Bytes that this process writes are normally not verified. Make readers verify this whole
+     * segment, so that they find the damaged batch. */
     if (damaged)
         segment->fresh_from = UINT64_MAX;
     return replay_run_add(recovery, log, segment, payload);
@@ -662,8 +662,8 @@ static void recovery_note_directories(struct recovery *recovery)
     }
 }
 
-/* Called after the replay. Removes directories without a log. After an unclean stop, it also queues
- * the other directories for a search for orphaned files. */
+/* Queue the removal of directories that belong to no log. After an unclean stop, also queue a
+ * search for orphaned files in the remaining directories. Call this after the replay. */
 static void recovery_clean_directories(struct recovery *recovery)
 {
     struct storage *storage = recovery->storage;

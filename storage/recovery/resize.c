@@ -7,8 +7,8 @@
 #include "storage/storage_internal.h"
 #include "storage/write/reserve.h"
 
-/* Collects the checkpoint's jobs, which then run on this thread, because the event loop does not
- * run yet. */
+/* A stand-in for the worker pool. It collects the checkpoint's jobs, so that this thread can run
+ * them before the event loop has started. */
 struct job_queue {
     struct work work;
     struct list jobs;
@@ -19,7 +19,7 @@ static void resize_queue_job(struct work *work, struct work_job *job)
     list_append(&container_of(work, struct job_queue, work)->jobs, &job->link);
 }
 
-/* Replaces hooks.failed, because storage_open returns the error. */
+/* Ignore a failure. This stands in for hooks.failed, because storage_open returns the error. */
 static void resize_ignore_failure(void *context, int status, const char *what)
 {
 }

@@ -16,8 +16,8 @@
 
 struct storage;
 
-/* Return the file size for a write-ahead log that is created now: config.wal_file_bytes, or the
- * default if that is 0. (For an existing log, 0 means to keep its size.) */
+/* Return the file size for a new write-ahead log: config.wal_file_bytes, or the default if that
+ * setting is 0. (For an existing log, 0 means that the size stays as it is.) */
 uint32_t resize_wanted(const struct storage *storage);
 /* Change the file size if config.wal_file_bytes differs from it. Call this after the replay and
  * before the first commit. Blocks. If the disk has no space, logs a warning and keeps the old size.

@@ -11,9 +11,9 @@ struct aborted_transaction {
     int64_t producer_id;
     int64_t first_offset; /* base offset of its first batch */
     int64_t last_offset;  /* offset of its abort marker */
-    /* The last stable offset after the abort. All later transactions in a list start at or after
-     * this offset. So a search for transactions with a lower first offset can stop at this
-     * transaction. */
+    /* The last stable offset right after the abort. In a list ordered by last_offset, all later
+     * transactions start at or after this offset. So a search for transactions that start below
+     * this offset can stop here. */
     int64_t last_stable_offset;
 };
 

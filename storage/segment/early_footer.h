@@ -1,10 +1,10 @@
 /*
- * early_footer.h - the footer of a segment, built while write-back writes its batches. Then the
- * finalizer does not have to read the segment again.
+ * early_footer.h - builds the footer of a segment while write-back writes the segment's batches.
+ * This saves the finalizer from reading the segment again.
  *
- * A segment has an early footer only if write-back has written it from its first byte since the
- * start. At most EARLY_FOOTERS_MAX segments have one, each of at most 512 KiB. A new segment evicts
- * one that was not written for EARLY_FOOTER_IDLE_MS.
+ * A segment has an early footer only if this process has written the segment from its first byte.
+ * There are at most EARLY_FOOTERS_MAX early footers, each of at most 512 KiB. At that limit, a new
+ * segment evicts the footer of a segment that was not written for EARLY_FOOTER_IDLE_MS.
  *
  * While a write-back job uses the segment, only that job accesses the footer.
  */
@@ -26,13 +26,16 @@ struct early_footers {
 };
 
 void early_footers_init(struct early_footers *all);
-/* Return the footer for the next batches that are written to the segment, or NULL. */
+/*
+ * Return the early footer to which write-back adds the segment's next batches. Creates one for an
+ * empty segment if there is room. Returns NULL if the segment has no early footer.
+ */
 struct footer *early_footer_continue(
     struct early_footers *all, struct segment *segment, int64_t now_ns);
-/* Add batches that were written, one in each element of `batches`. Runs in the worker pool. */
+/* Add written batches to the footer. Each iovec holds one batch. Runs in the worker pool. */
 void early_footer_add(struct footer *footer, const struct iovec *batches, int count);
-/* If the segment has a footer of all its batches, move it to *ret and return true. The footer is
- * not finished. Afterwards the segment has no early footer. */
+/* Move the segment's early footer, which covers all its batches, to *ret. The caller must still
+ * call footer_finish. Returns false if the segment has no early footer. */
 bool early_footer_take(struct early_footers *all, struct segment *segment, struct footer *ret);
 /* Free the footer of the segment, if it has one. */
 void early_footer_drop(struct early_footers *all, struct segment *segment);

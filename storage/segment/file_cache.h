@@ -9,8 +9,9 @@
  *
  * A consumer of many partitions reads their files in a cycle. If the cache can't hold them all,
  * closing the least recently used file would always close the next one to be read. So a full cache
- * keeps only one in FILE_CACHE_ADMITS of the files that readers open. The same holds for writers,
- * unless the least recently used segment is sealed.
+ * admits only one of every FILE_CACHE_ADMITS files that readers open. Files of writers are limited
+ * in the same way, but are admitted if they can replace the least recently used file and its
+ * segment is sealed.
  */
 #ifndef STORAGE_SEGMENT_FILE_CACHE_H
 #define STORAGE_SEGMENT_FILE_CACHE_H
@@ -30,7 +31,7 @@ struct segment;
 enum { FILE_CACHE_ADMITS = 16 };
 
 struct file_cache {
-    /* The segments that have an open file, and those with an index; least recently used first. */
+    /* Two LRU lists, oldest first: segments with an open file, and segments with an index. */
     struct list open, indexed;
     const struct disk_table *disk;
     uint32_t files, files_max;
@@ -46,7 +47,10 @@ void file_cache_touch(struct file_cache *cache, struct segment *segment);
 /* Give an open file to the segment. Close `file` instead if the segment already has an open file or
  * was dropped. */
 void file_cache_add_file(struct file_cache *cache, struct segment *segment, struct disk_file *file);
-/* Like file_cache_add_file, for a file that a reader has opened. It may be evicted first. */
+/*
+ * Like file_cache_add_file, for a file that a reader has opened. If the cache is full, this file is
+ * usually the next one to be closed.
+ */
 void file_cache_offer_file(
     struct file_cache *cache, struct segment *segment, struct disk_file *file);
 /* Close the segment's file and free its index. */
@@ -54,8 +58,8 @@ void file_cache_remove(struct file_cache *cache, struct segment *segment);
 /* Close files and free indexes until the cache is within its limits, or until nothing more can be
  * freed. */
 void file_cache_evict(struct file_cache *cache);
-/* Return whether a writer may open one more file for the cache. A full cache may close a file
- * for it. */
+/* Try to make room for a file that a writer will open, by closing another file if necessary.
+ * Returns whether there is room. */
 bool file_cache_make_room(struct file_cache *cache);
 /* Add a batch to the segment's index. */
 void file_cache_index_batch(
@@ -63,8 +67,8 @@ void file_cache_index_batch(
 /* Add an index that was built from the file, for batches that are missing in the segment's index.
  * Takes ownership of the memory of `built`. */
 void file_cache_add_index(struct file_cache *cache, struct segment *segment, struct index *built);
-/* Move the hashes and the index from `footer` to the segment. Does nothing if the segment already
- * has hashes. Keeps the segment's own index if it is complete. */
+/* Move the extent hashes and the index from `footer` to the segment. Does nothing if the segment
+ * already has hashes. If the segment already has a complete index, only the hashes are moved. */
 void file_cache_add_footer(
     struct file_cache *cache, struct segment *segment, struct footer *footer);
 

@@ -1,4 +1,4 @@
-/* See file_range.h. The index finds the approximate end of a range, batch headers the exact end. */
+/* See file_range.h. The index gives the approximate end of a range, and batch headers refine it. */
 #include "storage/segment/file_range.h"
 
 #include <fcntl.h>
@@ -8,8 +8,8 @@
 #include "protocol/base/scope.h"
 
 struct bounds {
-    uint64_t position; /* no batch ends after this position */
-    int64_t below;     /* all offsets are below this one */
+    uint64_t position; /* the range must end at or before this file position */
+    int64_t below;     /* the range may contain only offsets below this one */
 };
 
 static bool batch_is_within(

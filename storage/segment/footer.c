@@ -4,7 +4,7 @@
 
 #include <errno.h>
 #include <string.h>
-/* Inline XXH3: we allocate its state ourselves, so the layout must match the functions. */
+/* Inline XXH3, so that the state that this file allocates has the layout that XXH3 expects. */
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
@@ -61,8 +61,8 @@ uint64_t footer_extent(const void *data, size_t len)
     return XXH3_64bits(data, len);
 }
 
-/* Return the state of the hash of the incomplete extent. It needs more alignment than mem_alloc
- * gives. */
+/* Return the XXH3 state for the extent that is being hashed. The state is aligned by hand, because
+ * it needs more alignment than mem_alloc gives. */
 static XXH3_state_t *pending_hash(struct footer *footer)
 {
     const size_t alignment = _Alignof(XXH3_state_t);

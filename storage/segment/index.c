@@ -23,9 +23,9 @@ void index_drop(struct index *index, uint32_t from)
     index->from = from;
 }
 
-/* Remove every second entry, which doubles the distances. Large batches are further apart than the
- * step, so the new step is twice the measured average distance, not just twice the old step. Then
- * later entries are about as far apart as the remaining ones. */
+/* Remove every second entry, and raise the step (the minimum distance between entries) to match.
+ * The new step is twice the average distance, if that exceeds the old step, as it does with large
+ * batches. Then later entries are about as far apart as the remaining ones. */
 static void index_thin_out(struct index *index)
 {
     uint64_t span = index->entries[index->count - 1].position - index->entries[0].position;

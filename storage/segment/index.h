@@ -45,11 +45,11 @@ const struct index_entry *index_floor(const struct index *index, uint32_t offset
 /* Return the number of entries with a position ≤ `position`. This is also the array index of the
  * first entry after `position`. */
 size_t index_count_until(const struct index *index, uint64_t position);
-/* Return the last entry for which all earlier batches have timestamps < `timestamp`, or NULL if
- * there is none. So the first batch that reaches `timestamp` is at or after this entry. */
+/* Return the entry from which to search for the first batch that reaches `timestamp`. This is the
+ * last entry before which all timestamps are smaller. Returns NULL if there is no such entry. */
 const struct index_entry *index_floor_time(const struct index *index, int64_t timestamp);
-/* Merge two indexes of the same segment. `built` starts at the beginning of the file; its entries
- * come before those of `index`. Takes ownership of the memory of `built`. */
+/* Put the entries of `built` before those of `index`. Both are indexes of the same segment, and
+ * `built` starts at the beginning of the file. Takes ownership of the memory of `built`. */
 void index_prepend(struct index *index, struct index *built);
 /* Remove all entries. Batches that are added later start at position `from` or after it. */
 void index_drop(struct index *index, uint32_t from);

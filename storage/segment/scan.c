@@ -82,8 +82,8 @@ int segment_reader_locate(
     return segment_reader_walk(reader, location, batch_is_before, &offset);
 }
 
-/* Return how many of the bytes are whole batches within the limits, and move *location after these
- * batches. */
+/* Return the total size of the whole batches at the start of `bytes` that are within the limits.
+ * Move *location after these batches. */
 static size_t reader_accept_batches(const struct segment_reader *reader,
     struct batch_location *location, const struct read_limits *limits, struct bytes bytes,
     int *ret_status)
@@ -124,7 +124,7 @@ static int reader_read_buffer(const struct segment_reader *reader, uint64_t posi
     return status;
 }
 
-/* Read a single batch of `size` bytes that is larger than the first read. */
+/* Read one batch of `size` bytes into a new buffer, after it did not fit into the first read. */
 static int reader_read_one(const struct segment_reader *reader, struct batch_location *location,
     const struct read_limits *limits, size_t size, struct buffer_pool *pool, struct buffer **ret)
 {
@@ -142,8 +142,8 @@ static int reader_read_one(const struct segment_reader *reader, struct batch_loc
     return status;
 }
 
-/* Called if `bytes` contain no whole batch within the limits. *ret_size is the size of the first
- * batch if it may be read alone, or 0. Returns the errors of segment_reader_read. */
+/* Decide whether to read the first batch alone, because `bytes` hold no whole batch within the
+ * limits. Sets *ret_size to the batch's size if so, else to 0. Fails like segment_reader_read. */
 static int reader_first_size(const struct segment_reader *reader,
     const struct batch_location *location, struct read_limits *limits, struct bytes bytes,
     size_t *ret_size)

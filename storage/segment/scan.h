@@ -17,7 +17,10 @@
 #include "protocol/kafka/batch.h"
 #include "storage/platform/disk.h"
 
-/* A segment file to read. It is created on the event loop, and used there or by one worker job. */
+/*
+ * Describes a segment file to read. The event loop creates this struct, and either uses it directly
+ * or hands it to one worker job.
+ */
 struct segment_reader {
     const struct disk_table *disk;
     struct disk_file *file;
@@ -47,8 +50,8 @@ int segment_reader_walk(const struct segment_reader *reader, struct batch_locati
     bool (*each)(
         void *context, const struct batch_location *location, const struct batch_view *view),
     void *context) MUST_CHECK;
-/* Move *location to the batch that contains `offset`, or else to the next batch after `offset` or
- * the end of the file. -EAGAIN: as for segment_reader_walk. */
+/* Move *location forward to the first batch whose last offset is at least `offset`. Without such a
+ * batch, move it to the end of the file. -EAGAIN: as for segment_reader_walk. */
 int segment_reader_locate(const struct segment_reader *reader, struct batch_location *location,
     int64_t offset) MUST_CHECK;
 

@@ -78,15 +78,15 @@ struct segment_metadata segment_metadata_load(struct cursor *cursor, bool has_di
 char *segment_metadata_path(const char *directory, const struct segment_metadata *meta);
 char *segment_metadata_footer_path(const char *directory, const struct segment_metadata *meta);
 
-/* A segment belongs to its log. After it was dropped, it belongs to the last job that uses it. */
+/* The log owns its segments. A dropped segment is freed by the last job that uses it. */
 struct segment {
     struct log *log;
     struct segment_metadata meta;
     bool sealed;         /* no more batches are appended */
     uint64_t sealed_lsn; /* checkpoints at or after this LSN list the segment as sealed */
     bool dropped;        /* no longer part of the log */
-    bool removing;       /* a removal (removal.h) removes the files and then frees the segment */
-    uint32_t users;      /* number of jobs and removals that use the segment */
+    bool removing;  /* a queued removal (removal.h) will delete the files and free the segment */
+    uint32_t users; /* number of jobs and removals that use the segment */
 
     /* State of the segment's file. */
     bool created;           /* the file exists */
@@ -94,11 +94,11 @@ struct segment {
     uint64_t written;       /* the first `written` bytes of the segment are in the file */
     uint64_t allocated;     /* disk blocks are reserved up to this position */
     uint32_t allocate_step; /* size of the last reservation */
-    /* The file was not written to since the start, so it may be longer than `written`. Write-back
-     * checks the size before its first write to the file. */
+    /* This process has not written to the file yet, so the file may be longer than `written`.
+     * Write-back checks the size before its first write to the file. */
     bool unchecked;
-    int64_t loaded_end_offset; /* end offset of the records that the file must have at the start */
-    bool too_short;            /* the check found that some of these records are missing */
+    int64_t loaded_end_offset; /* end offset of the records that the file must have when loaded */
+    bool too_short; /* write-back found that the file lacks records below loaded_end_offset */
     /* Size that the file had before a replay wrote to it. If this is more than `written`, recovery
      * truncates the file after the replay. */
     uint64_t found;
@@ -117,9 +117,10 @@ struct segment {
      * continues there needs no search. -1: there is no hint. */
     int64_t hint_offset;
     uint64_t hint_position;
-    /* The footer was lost, and the footer that was built again from the file has another digest
-     * than meta.digest. So the file is damaged, meta.digest is ignored, and batches are verified
-     * one by one. If every batch has a valid checksum, the whole segment counts as damaged. */
+    /* The footer was lost and rebuilt from the file, and the new digest differs from meta.digest.
+     * So the file is damaged. Readers then ignore meta.digest and verify each batch by its
+     * checksum. If that finds no bad batch, the damage can't be located, and the whole segment
+     * counts as damaged. */
     bool digest_mismatch;
     bool error_logged; /* a read error of this segment was logged */
 

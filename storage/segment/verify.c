@@ -61,7 +61,7 @@ static int verifier_read_bytes(
         if (size - position < want)
             want = (size_t)(size - position);
         int status = verifier_read_window(verifier, position, want);
-        if (status < 0 && len < want) /* maybe only the bytes after `len` can't be read */
+        if (status < 0 && len < want) /* retry without read-ahead: the error may be after `len` */
             status = verifier_read_window(verifier, position, len);
         if (status < 0)
             return status;
@@ -181,9 +181,9 @@ static bool verifier_is_at(const struct verifier *verifier, const struct batch_l
 
 enum header_trail { TRAIL_NONE, TRAIL_CHAIN, TRAIL_GOAL };
 
-/* Check whether valid batches follow each other from `from` on. The length in each header leads to
- * the next header. *ret_trail: TRAIL_GOAL if the headers lead exactly to `goal`, else TRAIL_CHAIN
- * if the first VERIFY_CHAIN batches are valid, else TRAIL_NONE. */
+/* Follow the batch headers from `from` towards `goal`; the length in each header leads to the next
+ * one. Sets *ret_trail to TRAIL_GOAL if they lead exactly to `goal`. Otherwise sets it to
+ * TRAIL_CHAIN if the first VERIFY_CHAIN batches are valid, and to TRAIL_NONE if not. */
 static int verifier_follow_headers(struct verifier *verifier, const struct batch_location *from,
     const struct batch_location *goal, enum header_trail *ret_trail)
 {
@@ -248,7 +248,7 @@ static int verifier_search_batch(struct verifier *verifier, const struct batch_l
         int status = verifier_read_bytes(verifier, position, len, &bytes);
         if (status < 0)
             return status;
-        memcpy(piece, bytes, len); /* verifier_follow_headers reads other bytes into the window */
+        memcpy(piece, bytes, len); /* copy, because verifier_follow_headers overwrites the window */
         for (size_t i = 0; i < PIECE && i + BATCH_HEADER_SIZE <= len; i++) {
             struct batch_location from = { position + i, 0 };
             enum header_trail header_trail;
@@ -276,7 +276,7 @@ static int verifier_skip_damage(
     struct batch_view view;
     enum header_trail header_trail = TRAIL_NONE;
     int status = verifier_read_header(verifier, location, &view);
-    if (status == 0) { /* only the records may be damaged, so try the length in the header */
+    if (status == 0) { /* the header may be intact, so try the length in it first */
         next.position = location->position + view.size;
         next.offset = batch_last_offset(&view) + 1;
         status = verifier_follow_headers(verifier, &next, &goal, &header_trail);
@@ -418,9 +418,8 @@ int verify_all(struct verifier *verifier, struct footer *footer)
     return damaged ? -EBADMSG : 0;
 }
 
-/* Called if there is no valid header at *location. Either this header is damaged, or the batch
- * before it has a wrong length. Skips the damage and moves both locations to the next valid
- * batch. */
+/* Skip damage after an invalid header was found at *location. Either that header is damaged, or the
+ * previous batch, at *before, has a wrong length. Moves both locations to the next valid batch. */
 static int verifier_step_back(
     struct verifier *verifier, struct batch_location *before, struct batch_location *location)
 {
@@ -440,7 +439,7 @@ int verify_index(struct verifier *verifier, uint32_t step, struct index *ret)
 {
     const struct segment_reader *reader = verifier->reader;
     struct batch_location location = { 0, reader->base_offset };
-    /* The batch before `location`. At the start and after damage it equals `location`. */
+    /* The location of the previous batch. Equals `location` at the start and after damage. */
     struct batch_location before = location;
     int64_t max_timestamp = -1;
     index_init(ret, step, 0);

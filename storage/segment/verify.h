@@ -23,8 +23,8 @@
 
 enum {
     VERIFY_WINDOW = 256 * 1024,
-    /* If there is more damage later in the file, the headers may not lead to a known location. Then
-     * a batch is accepted if it is the first of this many valid batches in a row. */
+    /* After damage, a batch is normally accepted only if the headers after it lead to a known batch
+     * boundary. More damage can prevent that. Then this many valid batches in a row suffice. */
     VERIFY_CHAIN = 8,
 };
 
@@ -48,10 +48,11 @@ struct verifier {
 void verify_done(struct verifier *verifier);
 
 /* Verify the bytes from *limit to `until`. A batch must start at `location`, and the bytes from
- * there to *limit must be verified already. Raises *limit to the end of the verified bytes, which
- * may be after `until`. If there is damage, *ret_damage describes it, and *limit is its start (or
- * `location`, if the damage starts before that). Otherwise ret_damage->end_position is 0. *limit
- * may also be raised if the function returns a disk error. */
+ * there to *limit must be verified already.
+ *
+ * Without damage, raises *limit to the end of the verified bytes, which may be after `until`, and
+ * sets ret_damage->end_position to 0. With damage, fills *ret_damage and sets *limit to the start
+ * of the damage, but not below `location`. *limit may also have risen after a disk error. */
 int verify_more(struct verifier *verifier, const struct batch_location *location, uint64_t until,
     uint64_t *limit, struct damage *ret_damage) MUST_CHECK;
 /* Verify the whole file batch by batch and fill the footer. Call footer_init first. -EBADMSG: the

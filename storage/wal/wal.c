@@ -59,8 +59,8 @@ enum { CHUNK_MAX = 1 << 20 };
  * that found no space on the disk (repeat_ns). */
 static const int64_t retry_ns = 1000 * CLOCK_NS_PER_MS, repeat_ns = 50 * CLOCK_NS_PER_MS;
 
-/* The bytes [from, to) of one write. The next chunk starts at `next`, which is `to`, or the
- * beginning of the next file if the rest of the file is not written. */
+/* A chunk: the LSNs [from, to) that one write covers. The next chunk starts at `next`. That is
+ * normally `to`, but is the start of the next file if the rest of this file is skipped. */
 struct chunk {
     uint64_t from, to, next;
     uint64_t durable_lsn; /* durable position in the header of its last record */
@@ -82,7 +82,7 @@ struct wal {
 
     uint32_t incarnation;  /* number of this wal_open, higher than all earlier ones */
     uint64_t previous_end; /* LSN at which the log ended before wal_open */
-    uint64_t start;        /* LSN at which this incarnation starts */
+    uint64_t start;        /* LSN at which this wal_open continued the log */
     bool resumed;          /* the RESUME record was appended */
 
     uint64_t appended, written, durable, released, recycled;
@@ -111,7 +111,7 @@ struct wal {
 
     uint64_t want_durable, want_interval; /* the highest LSNs that were requested */
     uint64_t want_interval_at_start;      /* want_interval when the last write or sync started */
-    uint64_t want_durable_first;          /* lowest LSN that is still requested */
+    uint64_t want_durable_first;          /* lowest LSN of the pending requests */
     struct timer interval_timer, mark_timer, retry_timer;
     int64_t io_began_ns, io_ended_ns;
 
@@ -167,9 +167,8 @@ void wal_forget_boot(struct wal *wal)
 
 /* ---- records ---- */
 
-/* Returns the position up to which the log is durable, for the header of a new record. As long as
- * no record since this start is durable, this is the end of the log before the start: there are no
- * records between that end and `start`. */
+/* Returns the durable position to store in the header of a new record. Until a record of this
+ * incarnation is durable, that is `previous_end`, because no records lie between it and `start`. */
 static uint64_t durable_to_record(const struct wal *wal)
 {
     return wal->durable == wal->start ? wal->previous_end : wal->durable;
@@ -232,8 +231,7 @@ static void wal_end_file(struct wal *wal)
     chunk_close(wal, to, next);
 }
 
-/* Uses a FREE file for the next part of the log. The header of this file is the first block of the
- * new chunk. */
+/* Continues the log in a FREE file. The file's header becomes the first block of the next write. */
 static void wal_begin_file(struct wal *wal)
 {
     uint64_t number = wal->appended / wal->file_bytes;
@@ -473,8 +471,8 @@ static void interval_fire(struct timer *timer)
 
 /* ---- MARK records ---- */
 
-/* Returns true if a MARK record is needed: records of the caller have become durable, but no header
- * that was written contains this durable position yet. */
+/* Returns true if a MARK record is needed. That is so if the caller's records have become durable,
+ * but no written header stores this durable position yet. */
 static bool mark_is_due(const struct wal *wal)
 {
     uint64_t durable = wal->durable < wal->user_end ? wal->durable : wal->user_end;
@@ -496,8 +494,8 @@ uint64_t wal_append_mark(struct wal *wal)
     wal->stats.marks++;
     uint64_t end = wal->appended;
     chunk_close_if_long(wal);
-    /* If earlier bytes are not synced, request nothing: all of them would have to be synced for
-     * this record alone. */
+    /* Request durability only if all earlier bytes are durable. Otherwise they would all have to be
+     * synced just for this MARK record. */
     if (wal->durable == wal->written)
         wal_want_durable(wal, end);
     return end;
@@ -528,9 +526,9 @@ static void mark_fire(struct timer *timer)
 
 /* ---- writes and syncs ---- */
 
-/* Updates the interval timer after a write or sync. If everything that wal_want_interval requested
- * is durable, cancels the timer. If all remaining requests came after this write or sync had begun,
- * sets the timer to interval_ns after that beginning, which is early enough for each of them. */
+/* Updates the interval timer after a write or sync. Cancels the timer if all requests of
+ * wal_want_interval are durable. If all remaining requests arrived during this I/O, sets the timer
+ * to interval_ns after the start of the I/O, which is early enough for each of them. */
 static void interval_timer_update(struct wal *wal)
 {
     if (!timer_is_set(&wal->interval_timer))
@@ -554,7 +552,10 @@ static void wal_time_commit(struct wal *wal, int64_t now_ns)
     wal->timed_ns = now_ns;
 }
 
-/* Called when a write or sync has ended. `durable`: it was a durable write or a sync. */
+/*
+ * Records the latency of a completed write or sync, updates the timers, and calls
+ * wal_events.advanced. `durable`: the operation was a durable write or a sync.
+ */
 static void wal_io_ended(struct wal *wal, bool durable)
 {
     wal->io_ended_ns = wal_now_ns(wal);
@@ -789,9 +790,8 @@ const struct wal_times *wal_times(const struct wal *wal)
 
 /* ---- open and close ---- */
 
-/* Called if no file has a header. *ret_new is true if the files contain no records either. Then the
- * log is new, and an earlier start could not complete its first file. (For example, a full disk can
- * cut the header short.) */
+/* Sets *ret_new to true if no file contains a record. Used when no file has a header: then the log
+ * is new, or an earlier start could not complete its first file, for example on a full disk. */
 static int check_is_new(struct wal *wal, bool *ret_new)
 {
     *ret_new = true;
@@ -824,9 +824,9 @@ static int create_log(struct wal *wal, uint64_t from)
     return wal_files_create(&wal->files, 0, &header, NULL);
 }
 
-/* Called if files have data, but none has an intact header. Without accept_loss, returns -EUCLEAN.
- * With accept_loss, empties the files: the new log starts with incarnation 1, and old records have
- * higher incarnations. If they stayed, the next start would treat the new log as outdated. */
+/* Deals with files that have data but no intact header. Without accept_loss, returns -EUCLEAN. With
+ * accept_loss, empties the files. Otherwise their old records would have higher incarnations than
+ * the new log, which starts at 1, and the next start would treat the new log as outdated. */
 static int open_without_headers(struct wal *wal)
 {
     const struct disk_table *disk = wal->platform->disk->table;
@@ -877,11 +877,10 @@ static void remove_surplus_files(struct wal *wal)
     }
 }
 
-/* Checks that no number is missing before the last file. Files are created in the order of their
- * numbers, and each is durable before the next one is created. So a missing number means that a
- * file was removed, maybe the newest one. Returns -EUCLEAN in this case. With accept_loss, returns
- * 0 instead and sets *ret_top: the caller must create the missing files with numbers below *ret_top
- * again. *ret_top is 0 if no file is missing. */
+/* Checks that the file names NNNN.wal have no gap. Files are created in order, and each is durable
+ * before the next one is created. So a gap means that a file was removed, maybe the one with the
+ * newest records. Returns -EUCLEAN for a gap. With accept_loss, returns 0 instead, and the caller
+ * must create the missing files below index *ret_top again. *ret_top is 0 if no file is missing. */
 static int check_missing_files(struct wal *wal, size_t *ret_top)
 {
     size_t top = 0;
@@ -923,16 +922,15 @@ static void wal_start_at(struct wal *wal, const struct wal_log_end *end)
     wal->recorded_durable = wal->user_end = end->next;
     wal->chunk_max = wal->file_bytes / 4 < CHUNK_MAX ? wal->file_bytes / 4 : CHUNK_MAX;
     /*
-     * Limit the size of a group, so that these two always fit into the ring together:
-     * - The space that log_commit asks for: the group and an eighth of the ring, in total at most
-     *   half of the ring.
-     * - A PAD record before it. A group must be in one file, so if the rest of the current file is
-     *   too small for this space, a PAD record fills the rest. This rest is smaller than the space
-     *   itself, so it is less than half of the ring, too.
+     * Limit the size of a group, so that the ring can always hold both of these:
+     * - The space that log_commit asks for. That is the group plus an eighth of the ring, and so at
+     *   most half of the ring.
+     * - A PAD record before the group. It fills the rest of the current file if that rest is
+     *   smaller than the requested space. So the PAD record is also less than half of the ring.
      */
     wal->group_max = wal->file_bytes / 8 * 3 - 2 * WAL_BLOCK;
-    /* Allocate memory for the highest possible number of closed chunks. A closed chunk is shorter
-     * than chunk_max only at the end of a file, and the ring covers at most two of these ends. */
+    /* Allocate room for the maximum number of closed chunks. Only a chunk at the end of a file is
+     * shorter than chunk_max, and the ring spans at most two file ends. */
     wal->chunk_capacity = wal->file_bytes / wal->chunk_max + 4;
     wal->chunks = mem_zalloc(wal->chunk_capacity, sizeof(*wal->chunks));
     wal->syncs = mem_zalloc(wal->files.count, sizeof(*wal->syncs));
@@ -1011,8 +1009,8 @@ static int wal_open_files(struct wal *wal, uint64_t from, const struct wal_repla
         status = recreate_missing_files(wal, holes);
     if (status < 0)
         return status;
-    /* Free the memory of the ring into which recovery has read the files. The kernel refuses this
-     * after mlockall. */
+    /* Give the pages that recovery has used in the ring back to the kernel. After mlockall the
+     * kernel refuses that, so zero them instead. */
     (void)madvise(wal->ring, wal->file_bytes, MADV_NOHUGEPAGE);
     if (madvise(wal->ring, wal->file_bytes, MADV_DONTNEED))
         memset(wal->ring, 0, wal->file_bytes);

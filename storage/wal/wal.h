@@ -57,8 +57,8 @@ struct wal_config {
     uint32_t file_bytes;
     /* Maximum number of files, at least 2. If all are in use, wal_group_begin returns -EAGAIN. */
     uint32_t files_max;
-    /* After a call of wal_want_interval, the log syncs when this time has passed or when this many
-     * bytes are not durable. */
+    /* Limits for wal_want_interval: the log syncs after interval_ns, or as soon as interval_bytes
+     * are written but not durable. */
     int64_t interval_ns;
     uint64_t interval_bytes;
     /* After this time without a write, the log appends a MARK record with the durable position, so
@@ -82,9 +82,9 @@ struct wal_header {
      * cover it. */
     int64_t base_offset;
     uint32_t len; /* length of the payload */
-    /* The record's checksum covers this many bytes at the beginning of the payload. The payload
-     * must contain its own checksum of the rest, as a record batch does. wal_replay.check verifies
-     * this second checksum. */
+    /* The log computes a checksum only of the first checked_len bytes of the payload. The payload
+     * must protect the remaining bytes with a checksum inside it, as a record batch does.
+     * wal_replay.check verifies that inner checksum. */
     uint32_t checked_len;
 };
 
@@ -114,9 +114,9 @@ struct wal_replay {
      * which partition has lost data. If the callback returns an error, wal_open returns it, too. */
     int (*record)(void *context, uint64_t lsn, const struct wal_header *header,
         struct bytes payload, bool damaged);
-    /* Reports an acknowledged record that can't be replayed because the log is damaged before it.
-     * `begin`: the first bytes of the payload, as many as are in memory, not verified. Called in
-     * any order; may be NULL. */
+    /* Reports an acknowledged record that can't be replayed, because an earlier part of the log is
+     * damaged. `begin` holds those first bytes of the payload that are in memory; they are not
+     * verified. Records are reported in any order. May be NULL. */
     void (*lost)(void *context, const struct wal_header *header, struct bytes begin);
 };
 
@@ -128,7 +128,7 @@ struct wal_recovery_result {
     uint64_t damaged;     /* number of records that were replayed as damaged */
     /* A part of the log is missing or damaged, and accept_loss let the start continue. */
     bool lost;
-    /* The log ends below `from`, and nothing was ever written after this end. */
+    /* The log ends before the checkpoint (`from` of wal_open), and no later write was found. */
     bool older_than_checkpoint;
 };
 
@@ -152,8 +152,8 @@ int wal_open(struct wal **ret_wal, const struct wal_config *config, struct platf
  * has the old files. After any other error the log must be destroyed. The next wal_open then finds
  * the old files or the new one. */
 int wal_resize(struct wal *wal) MUST_CHECK;
-/* Frees the log without writing anything. No operation may be in flight (wal_is_idle), unless the
- * platform has dropped it: the simulation does that when it kills the process. Accepts NULL. */
+/* Frees the log without writing anything. Accepts NULL. Requires that no operation is in flight
+ * (wal_is_idle). The exception is a simulated kill, where the platform has discarded them. */
 void wal_destroy(struct wal *wal);
 
 /* Returns the maximum size of a group, including headers: almost three eighths of the ring. */
@@ -192,8 +192,10 @@ uint64_t wal_group_end(struct wal *wal);
 void wal_want_durable(struct wal *wal, uint64_t lsn);
 /* Requests that the log is synced up to `lsn` after config.interval_ns, or earlier. */
 void wal_want_interval(struct wal *wal, uint64_t lsn);
-/* Start no further write, sync or file creation while `held`. wal_is_idle shows when the last one
- * has ended. Clear it again before closing the log. */
+/*
+ * Pauses (`held`) or resumes the log's I/O. While paused, the log starts no write, sync or file
+ * creation, and wal_is_idle shows when the running ones have ended. Resume before closing the log.
+ */
 void wal_hold(struct wal *wal, bool held);
 /* Starts a write or sync if one is needed and none is in flight. Call it once per loop iteration,
  * after all appends and before disk_table.flush. */
@@ -203,17 +205,18 @@ uint64_t wal_appended(const struct wal *wal);
 uint64_t wal_written(const struct wal *wal);
 uint64_t wal_durable(const struct wal *wal);
 uint64_t wal_released(const struct wal *wal);
-/* Returns the payload of the record at `lsn` in the ring. The LSN must not be released. */
+/* Returns the payload of the record at `lsn` in the ring. Requires lsn ≥ wal_released. */
 const uint8_t *wal_payload(const struct wal *wal, uint64_t lsn);
 /* Returns true if no write, sync or creation of a file is in flight. */
 bool wal_is_idle(const struct wal *wal);
-/* Returns true if the last write found no space on the disk. It is repeated until it succeeds. */
+/* Returns true while a write that found the disk full is being retried. */
 bool wal_is_stalled(const struct wal *wal);
 
-/* Appends a MARK record, whose header contains the durable position, and returns the LSN after it.
- * If all earlier bytes are durable, also requests that the record becomes durable. Does nothing and
- * returns wal_durable if an earlier header contains this position already, if there is no room, or
- * if a write is pending. A timer calls this when the log is idle (config.idle_mark_ns). */
+/* Appends a MARK record, which stores the durable position in its header, and returns the LSN after
+ * the record. If all earlier bytes are durable, also requests that the record becomes durable. A
+ * timer calls this when the log is idle (config.idle_mark_ns).
+ * Appends nothing and returns wal_durable in three cases: an earlier header already stores this
+ * position, there is no room, or a write is pending. */
 uint64_t wal_append_mark(struct wal *wal);
 
 /* Removes the boot file (wal_boot.h). Call this after a failed sync of the whole file system:
@@ -224,9 +227,9 @@ void wal_forget_boot(struct wal *wal);
 /* Stops the timers that start writes. Call this at a clean stop, after the last append. */
 void wal_stop_timers(struct wal *wal);
 
-/* Raise the released or the recycled position; a lower `lsn` changes nothing. wal_release requires
- * lsn ≤ written. wal_recycle gets the LSN of a checkpoint. It requires lsn ≤ released and lsn ≤
- * durable: the log must be on stable media up to there. */
+/* wal_release raises the released position, and requires lsn ≤ written.
+ * wal_recycle raises the recycled position to the LSN of a checkpoint. It requires lsn ≤ released
+ * and lsn ≤ durable. Both functions ignore an `lsn` below the current position. */
 void wal_release(struct wal *wal, uint64_t lsn);
 void wal_recycle(struct wal *wal, uint64_t lsn);
 
@@ -240,8 +243,8 @@ struct wal_stats wal_stats(const struct wal *wal);
 struct wal_times {
     /* durable writes, and syncs after plain writes */
     struct histogram sync;
-    /* from a request for durability until all that was requested by then is durable; sampled:
-     * requests during a measurement are not timed */
+    /* Time from a request for durability until the requested LSN is durable. Only a sample: while
+     * one request is being timed, further requests are not. */
     struct histogram commit;
 };
 const struct wal_times *wal_times(const struct wal *wal);

@@ -23,8 +23,8 @@
 #include "protocol/base/check.h"
 #include "storage/platform/platform.h"
 
-/* Returns the first incarnation whose completed writes are all in the files of the log, or 0 if the
- * machine may have crashed. */
+/* Reads the boot file and returns the incarnation (number of a wal_open) stored in it. No completed
+ * write has been lost since that incarnation. Returns 0 if the machine may have crashed. */
 uint32_t wal_boot_load(struct platform *platform, const char *dir) MUST_CHECK;
 /* Writes the boot file. It shows later starts that all completed writes from this incarnation on
  * are in the log's files, unless the machine was restarted. Errors are only logged, because the log

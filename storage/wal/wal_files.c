@@ -156,8 +156,8 @@ static void slot_close(struct wal_files *files, struct wal_slot *slot)
     *slot = (struct wal_slot){ .state = WAL_SLOT_EMPTY };
 }
 
-/* Truncates the old files that the file `first` replaces (wal_files_replace). Also truncates files
- * without a header, because they may be old, too. `first` must be durable. */
+/* Truncates the old files that the new file `first` replaces (wal_files_replace). Also truncates
+ * files without a header, because they may be old files too. Requires that `first` is durable. */
 static int truncate_replaced_files(struct wal_files *files, const struct wal_slot *first)
 {
     int status = 0;
@@ -213,9 +213,9 @@ static int check_same_directory(struct wal_files *files)
     return 0;
 }
 
-/* If two files have the same number, ignores the header with the older incarnation. If both headers
- * have the same incarnation, a file was copied or a write went to the wrong file. Then ignores the
- * header that no record follows. */
+/* Ignores one of any two files whose headers have the same file number: the one with the older
+ * incarnation. Equal incarnations mean a copied file or a misdirected write. In that case, ignores
+ * the file that has no record after its header. */
 static void ignore_duplicate_files(struct wal_files *files)
 {
     for (size_t i = 0; i < files->count; i++) {
@@ -491,8 +491,8 @@ static void prepare_run(struct work_job *job)
     prepare->status = status;
     if (status == 0 || !prepare->file)
         return;
-    /* Free the disk space, but do not remove the file: a missing number before later files means
-     * damage. */
+    /* After an error, free the disk space but keep the file: recovery treats a gap in the file
+     * names as damage. */
     (void)disk->truncate(prepare->file, 0);
     disk->close(prepare->file);
     prepare->file = NULL;

@@ -48,7 +48,7 @@ struct wal_files {
     struct platform *platform;
     char *dir;
     struct wal_format format;
-    uint32_t intact_from; /* result of wal_boot_load */
+    uint32_t intact_from; /* no completed write was lost since this incarnation (wal_boot_load) */
     bool created;         /* this start has created the log, so the files have no old records */
     struct wal_slot *slots;
     size_t count;
@@ -81,17 +81,17 @@ int wal_files_check_blank(
  * Blocking; afterwards the file is durable. Logs errors. */
 int wal_files_create(struct wal_files *files, size_t index, const struct wal_file_header *header,
     const struct wal_record *pad) MUST_CHECK;
-/* Creates a file of another size and truncates all others. The log continues in the new file at
- * `position`, the beginning of a block: a PAD record fills the space before it, and *ret_chain is
- * the hash that the next record must contain. Blocking. -ENOSPC: the disk is full, and nothing has
- * changed. After any other error the files can't be used; a later wal_files_open finds the old ones
- * or the new one. */
+/* Replaces the log's files: creates one file of `file_bytes` bytes and truncates all old files. The
+ * log continues in the new file at `position`, which must be the beginning of a block. A PAD record
+ * fills the file up to there. *ret_chain is the hash that the next record must contain. Blocking.
+ * After -ENOSPC nothing has changed. After any other error the files can't be used, and a later
+ * wal_files_open finds either the old files or the new one. */
 int wal_files_replace(struct wal_files *files, uint32_t file_bytes, uint32_t incarnation,
     uint64_t position, uint64_t *ret_chain) MUST_CHECK;
-/* Prepares the file of an EMPTY slot in the thread pool, one file at a time. Calls `prepared` at
- * the end. */
+/* Starts a job of the thread pool that creates and zeroes the file of an EMPTY slot, and then calls
+ * files->prepared. Only one such job may run at a time. */
 void wal_files_prepare(struct wal_files *files, size_t index);
-/* Prepares one more file on this thread. Adds a slot if none is EMPTY. Blocking. Logs errors. */
+/* Like wal_files_prepare, but blocks. Uses an EMPTY slot, or adds one. Logs errors. */
 int wal_files_prepare_now(struct wal_files *files) MUST_CHECK;
 
 /* Returns the USED slot whose header has this file number, or NULL. */

@@ -44,7 +44,7 @@ struct wal_file_header {
     uint64_t number; /* LSN of the file's first byte, divided by file_bytes */
     uint64_t chain;  /* `chain` of the file's first record */
     uint32_t incarnation;
-    /* This file replaces all files with this directory_id (see wal_files_replace); 0: none. */
+    /* directory_id of the old files that this file replaces (wal_files_replace); 0: none */
     uint64_t replaces;
 };
 
@@ -76,7 +76,7 @@ void wal_record_encode(
  * its values are impossible. A decoded record is completely inside its file. */
 bool wal_record_decode(const uint8_t *header, struct wal_record *ret_record,
     const struct wal_format *format) MUST_CHECK;
-/* Returns the number in the first four bytes of every record header of the directory. */
+/* Returns the magic number that begins every record header in this data directory. */
 uint32_t wal_record_magic(const struct wal_format *format);
 /* Returns the hash of an encoded header, which the next record contains as `chain`. */
 uint64_t wal_record_chain(const uint8_t *header, const struct wal_format *format);

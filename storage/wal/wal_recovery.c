@@ -75,12 +75,12 @@ enum {
     READ_FIRST_BYTES = 64 << 10, /* a small first read suffices for an empty log */
 };
 
-/* What recovery has found where the next record should be. Some functions return this value as an
- * int, or -errno. */
+/* What recovery has found where the next record should be. Functions that can fail return an int,
+ * which is either one of these values or -errno. */
 enum walk_finding { WALK_RECORD, WALK_BAD_PAYLOAD, WALK_BAD_HEADER };
 
-/* What to do at a record that does not continue the log. Some functions return this value as an
- * int, or -errno. */
+/* What to do at a record that does not continue the log. Functions that can fail return an int,
+ * which is either one of these values or -errno. */
 enum walk_verdict {
     WALK_END,      /* the log ends at walk.end */
     WALK_CONTINUE, /* the log continues at walk.next_lsn */
@@ -88,7 +88,7 @@ enum walk_verdict {
 };
 
 struct walk {
-    struct wal_slot *slot; /* the first `loaded` bytes of its file are in the ring */
+    struct wal_slot *slot; /* the file being read; its first `loaded` bytes are in the ring */
     uint64_t loaded;
     uint64_t next_lsn, next_chain; /* LSN of the next record, and the hash that it must contain */
     uint64_t end, end_chain;       /* LSN and hash after the last complete group */
@@ -102,8 +102,7 @@ struct walk {
     uint64_t resumed_at;
     /* The walk has skipped damage below `from`. The last checkpoint covers this part of the log. */
     bool skipped_damage;
-    /* The walk started in the file before the one that contains `from`, the end of the last
-     * checkpoint. */
+    /* The walk started one file before the file that contains `from` (see walk_start). */
     bool started_in_prior;
 };
 
@@ -115,17 +114,15 @@ struct search {
     bool reporting;            /* search_slot also calls wal_replay.lost for each lost record */
     uint64_t number_max;       /* highest number of a file */
     uint32_t incarnation_max;
-    /* Highest incarnation in the file before the one that contains `from`, the end of the last
-     * checkpoint. */
+    /* Highest incarnation found in the file that precedes the file with the checkpoint's LSN. */
     uint32_t incarnation_prior;
     /* Highest incarnation of the caller's records that the last checkpoint does not cover (at or
      * above `from`); 0: there are none. */
     uint32_t incarnation_above;
-    /* End of the last record. Only records of the incarnation that the walk has reached, and of
-     * later incarnations, count for `tail` and `intact`. */
+    /* LSN after the last record found. Incarnations older than walk.incarnation are ignored. */
     uint64_t tail;
-    /* LSN of the last record that was written since the machine started. Only records of the
-     * incarnation that the walk has reached, and of later incarnations, count. */
+    /* LSN of the last record that was written since the machine booted. Incarnations older than
+     * walk.incarnation are ignored. */
     uint64_t intact;
 };
 
@@ -213,10 +210,10 @@ static void search_note_tail(struct wal_recovery *recovery, const struct wal_rec
         search->intact = record->lsn;
 }
 
-/* Adds the facts from a valid record to struct search. `in_own_file`: the record belongs to the
- * file in which it was found, or this file has no header. Other records may be left from an earlier
- * use of the file. The durable positions in such records are true, but the records do not show
- * which incarnation is the current one. */
+/* Updates struct search with a valid record. `in_own_file`: the record's LSN belongs to the file in
+ * which it was found, or that file has no header. If false, the record may be left from an earlier
+ * use of the file. Its durable position is still true, but it does not show which incarnation is
+ * the current one. */
 static void search_note(
     struct wal_recovery *recovery, const struct wal_record *record, bool in_own_file)
 {
@@ -239,8 +236,8 @@ static void search_note(
         search->incarnation_above = record->incarnation;
 }
 
-/* Reports a record that the walk can't reach, unless the record is stale. `after`: the bytes after
- * its header. */
+/* Passes a record that the replay can't reach to wal_replay.lost, unless the record is stale.
+ * `after` holds the bytes that follow the record's header. */
 static void search_report_lost(
     const struct wal_recovery *recovery, const struct wal_record *record, struct bytes after)
 {
@@ -254,9 +251,9 @@ static void search_report_lost(
     recovery->replay->lost(recovery->replay->context, &header, after);
 }
 
-/* Returns true if the log has used the file twice under the same number, and the record is left
- * from the first use. Such a record is stale, and the walk has already seen every fact that it
- * could add. */
+/* Returns true if the record is older than the header of its file, although both have the same file
+ * number. The log has then begun this file twice, and the record is left from the first time. Such
+ * a record is stale and adds nothing to what the walk has seen. */
 static bool search_is_outdated(const struct wal_slot *slot, const struct wal_record *record)
 {
     return slot->has_header &&
@@ -294,8 +291,8 @@ static int search_slot(
     return 0;
 }
 
-/* Returns true if the log ends inside the newest file and all other files are in order. (The header
- * of a file is written together with its first record, and a file in use has its full size.) */
+/* Returns true if the log ends inside the newest file and no file looks damaged. A used file looks
+ * damaged if it is too short, or if it lacks its first record, which is written with the header. */
 static bool recovery_is_plain_end(const struct wal_recovery *recovery)
 {
     const struct walk *walk = &recovery->walk;
@@ -312,9 +309,10 @@ static bool recovery_is_plain_end(const struct wal_recovery *recovery)
     return true;
 }
 
-/* Searches the last file or all files, unless that was done before. In the last file,
- * SEARCH_REST_OF_FILE skips the part that the walk has read. That part can't prove that later data
- * was durable, because the durable position in a record is never above the record itself. */
+/* Searches for valid records beyond the walk, unless that search was already done. SEARCH_ALL_FILES
+ * reads every file. SEARCH_REST_OF_FILE reads only the rest of the walk's file. The part before it
+ * can't prove that later data was durable, because the durable position in a record is never above
+ * the record's own LSN. */
 static int search_files(struct wal_recovery *recovery, enum search_extent extent)
 {
     struct search *search = &recovery->search;
@@ -322,9 +320,9 @@ static int search_files(struct wal_recovery *recovery, enum search_extent extent
     if (search->extent >= extent && !search->reporting)
         return 0;
     search->extent = extent;
-    /* Start after the last complete group, not where the walk has stopped. The records of the
-     * incomplete group may be stale: an earlier start dropped them and continued the log in the
-     * next block. Then its newer records may have overwritten the payloads of the stale records. */
+    /* Start after the last complete group, not where the walk has stopped. The incomplete group may
+     * be stale: an earlier start dropped it and continued the log in the next block. Newer records
+     * may then lie inside the payloads of that group. */
     uint64_t rest = 0;
     if (recovery_file_number(recovery, walk->end) == recovery_file_number(recovery, walk->next_lsn))
         rest = recovery_file_position(recovery, walk->end) & ~(uint64_t)(WAL_BLOCK - 1);
@@ -486,9 +484,9 @@ static int walk_replay_group(struct wal_recovery *recovery)
     return 0;
 }
 
-/* Moves the walk over a record that continues the log. If the record is the last one of its group,
- * replays the group. If the record is the first one of a new incarnation, forgets the end of the
- * log that the search has found, because the records there may be stale now. */
+/* Moves the walk past a record that continues the log, and replays the group if the record is its
+ * last one. If the record begins a new incarnation, discards the search's results about the end of
+ * the log, because they may come from records that are now stale. */
 static int walk_accept(
     struct wal_recovery *recovery, const struct wal_record *record, bool payload_damaged)
 {
@@ -517,8 +515,7 @@ static int walk_accept(
     return status;
 }
 
-/* Drops an incomplete group. Then the record at walk.next_lsn must follow walk.end: it must contain
- * walk.end_chain. */
+/* Drops the incomplete group, so that the next record must chain to the last complete group. */
 static void walk_restart(struct walk *walk)
 {
     walk->next_chain = walk->end_chain;
@@ -578,9 +575,9 @@ static bool walk_resume_in_later_file(struct wal_recovery *recovery)
     return true;
 }
 
-/* Called after damage if the operator accepts the loss. If the damage is below `from`, the end of
- * the last checkpoint, and there is a valid record at `from`, moves the walk there. Returns
- * WALK_CONTINUE, WALK_END if it did not move the walk, or -errno. */
+/* Skips damage that the last checkpoint covers; used only with accept_loss. If the damage is below
+ * `from` and a valid record is at `from`, moves the walk there and returns WALK_CONTINUE. Otherwise
+ * returns WALK_END or -errno. */
 static int walk_skip_to_from(struct wal_recovery *recovery)
 {
     struct walk *walk = &recovery->walk;
@@ -754,11 +751,12 @@ static int walk_run(struct wal_recovery *recovery)
 /* ---- start and end ---- */
 
 /* Moves the walk to the first record of the file that contains `from`, the end of the last
- * checkpoint. Returns false if there is no such file. There is one exception: if `from` is at the
- * very beginning of its file, the log may not have reached this file yet, and the file may contain
- * only stale records. Then the walk starts in the file before it: the hash of that file's last
- * record shows whether the next file continues the log. (If that file is missing or was reused, see
- * recovery_drop_dead_start and walk_start_again.) */
+ * checkpoint. Returns false if there is no such file.
+ *
+ * If `from` is at the very beginning of its file, the log may not have reached that file yet, and
+ * the file may contain only stale records. So the walk then starts in the previous file, whose last
+ * hash shows whether the next file continues the log. (recovery_drop_dead_start and
+ * walk_start_again cover a previous file that is missing or was reused.) */
 static bool walk_start(struct wal_recovery *recovery)
 {
     struct walk *walk = &recovery->walk;
@@ -781,10 +779,10 @@ static bool walk_start(struct wal_recovery *recovery)
     return true;
 }
 
-/* Handles one special case: `from` is at the beginning of a file, and no header has the number of
- * the file before it. Either that file was recycled, or its header is damaged. If the header is
- * damaged, the file's records may still show that the file with `from` is stale. Then ignores the
- * file with `from`. */
+/* Ignores the file that contains `from` if it turns out to be stale. This check applies only if
+ * `from` is at the beginning of its file and no header has the previous file number. The previous
+ * file was then recycled, or its header is damaged. In the second case, its records may still have
+ * a later incarnation, which proves that the file with `from` is stale. */
 static int recovery_drop_dead_start(struct wal_recovery *recovery)
 {
     uint64_t number = recovery_file_number(recovery, recovery->from);
@@ -805,9 +803,10 @@ static int recovery_drop_dead_start(struct wal_recovery *recovery)
     return status;
 }
 
-/* Called if there are files, but none contains `from`, the end of the last checkpoint. Logs an
- * error and reports the lost records. Returns 0 if the operator accepts the loss, otherwise
- * -EUCLEAN or another -errno. */
+/*
+ * Reports that no file contains `from`, the end of the last checkpoint: logs an error and reports
+ * the lost records. Returns 0 with accept_loss, otherwise -EUCLEAN. May also return another -errno.
+ */
 static int recovery_start_is_missing(struct wal_recovery *recovery)
 {
     platform_log(recovery->files->platform, LOG_ERROR,
@@ -861,8 +860,8 @@ static void recovery_set_slot_states(struct wal_recovery *recovery)
     }
 }
 
-/* Returns the LSN for the next record: a fresh block, or after damage a file with a number above
- * all others. */
+/* Returns the LSN for the next record. That is normally the start of the next block. After damage,
+ * it is the start of a file with a higher number than any existing file. */
 static uint64_t recovery_next_lsn(const struct wal_recovery *recovery)
 {
     if (!recovery->result.lost && recovery->walk.end >= recovery->from)
@@ -873,8 +872,8 @@ static uint64_t recovery_next_lsn(const struct wal_recovery *recovery)
     return (number + 1) * recovery->format.file_bytes;
 }
 
-/* Returns -EUCLEAN if a position or incarnation is so high that only a forged file can contain it.
- * The next start could not read records after it. */
+/* Returns -EUCLEAN if an LSN or incarnation is so high that it must come from a forged file. If the
+ * log continued from such a value, the next start could not read the new records. */
 static int recovery_check_limits(const struct wal_recovery *recovery)
 {
     uint64_t next = recovery_next_lsn(recovery);

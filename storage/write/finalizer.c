@@ -34,7 +34,7 @@ struct finalizer_job {
     /* the segment already has a digest; the new footer must have the same digest */
     bool has_digest;
     uint64_t digest; /* the existing digest */
-    bool early;      /* `footer` has all batches already */
+    bool early;      /* `footer` was built during write-back and already covers all batches */
     bool written;    /* the job has started to write the footer */
     int status;
 };

@@ -33,11 +33,12 @@ struct large_batch {
     /* Set by the caller. The bytes of `batch` must not change until `done` has run. */
     struct log *log;
     struct bytes batch; /* a record batch, as in write_batch_append */
-    /* Runs once, after large_batch_write has returned. If the status is 0, the caller must commit
-     * or cancel the batch. To commit it, call log_commit with a write batch that appends the same
-     * bytes to the same log; other appends and puts may be in the same write batch. If the status
-     * is an error, nothing was appended: -ECANCELED after large_batch_cancel or storage_destroy,
-     * else an error of log_commit or of a system call. */
+    /* Runs once, after large_batch_write has returned.
+     * Status 0: the file is written, and the caller must commit or cancel the batch. To commit it,
+     * call log_commit with a write batch that appends the same bytes to the same log. That write
+     * batch may contain other appends and puts.
+     * Any other status: nothing was appended. The status is -ECANCELED after large_batch_cancel or
+     * storage_destroy. Otherwise it is an error of log_commit or of a system call. */
     void (*done)(struct large_batch *large, int status);
 
     /* private to storage */

@@ -12,8 +12,8 @@ struct ring_entry;
 struct segment;
 
 struct large_batches {
-    struct list queue; /* struct large_batch in state QUEUED; the first one may also be `current` */
-    struct large_batch *current; /* the batch whose log is reserved, or NULL */
+    struct list queue;           /* the QUEUED batches; the first one may also be `current` */
+    struct large_batch *current; /* the batch in progress, which blocks its log; or NULL */
 };
 
 void large_batches_init(struct storage *storage);
@@ -23,8 +23,10 @@ void large_batches_done(struct storage *storage);
 void large_batches_step(struct storage *storage);
 bool large_batches_idle(const struct storage *storage);
 
-/* Return whether the log is reserved for a large batch. This begins when the batch is the first in
- * the queue and ends when it is committed or cancelled. */
+/*
+ * Return whether the log is reserved for a large batch, and so refuses other appends. The
+ * reservation lasts from when the batch is first in the queue until it is committed or cancelled.
+ */
 bool large_batch_reserves(const struct log *log);
 /* Return whether log_commit must refuse the append because the log is reserved for a large
  * batch. */

@@ -15,9 +15,9 @@ uint64_t reserve_size(const struct storage *storage)
     return (uint64_t)storage->config.wal_file_bytes * 9 / 4;
 }
 
-/* Without a reserve, the write-ahead log still needs the space that the reserve had, and a new
- * reserve needs as much again. If appends were accepted with less free space, they could use up the
- * space that the log needs to write them. */
+/* A freed reserve counts twice: once for the write-ahead log, which needs the freed space, and once
+ * for a new reserve. If appends were accepted with less free space, they could use up the space
+ * that the write-ahead log needs to write them. */
 uint64_t reserve_space_kept(const struct storage *storage, bool created)
 {
     return reserve_size(storage) * (created ? 1 : 2);

@@ -8,9 +8,10 @@
  * happen even when existing files are overwritten, because a copy-on-write file system needs new
  * blocks for each write.
  *
- * An empty reserve file means that its space was used. Appends are refused until the reserve exists
- * again, or the disk has free space for two. If there is no reserve file, the file system does
- * not support fallocate or never had enough space. The broker works without it.
+ * An empty reserve file means that the reserve was freed. Appends are then refused until the
+ * reserve exists again, or until twice its size is free on the disk. The reserve file is missing if
+ * the file system does not support fallocate or never had enough space. The broker works without
+ * it.
  */
 #ifndef STORAGE_WRITE_RESERVE_H
 #define STORAGE_WRITE_RESERVE_H
@@ -32,8 +33,8 @@ int reserve_prepare(struct storage *storage, bool named) MUST_CHECK;
 /* Create the reserve if it is missing and `available`, the free disk space in bytes, is enough. A
  * start calls this after the replay. Blocks. */
 void reserve_restore(struct storage *storage, uint64_t available);
-/* Return how many free bytes must not count as available after the reserve was used. `created`: the
- * reserve exists again, but was created after the free space was measured. */
+/* Return how much free disk space must be kept from appends after the reserve was freed. `created`:
+ * a new reserve exists, but was created after the free space was measured. */
 uint64_t reserve_space_kept(const struct storage *storage, bool created);
 /* Free the reserve's disk space. Blocks; any thread may call it. Errors are ignored, because the
  * caller's next write then fails again. */

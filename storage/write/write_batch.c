@@ -58,7 +58,7 @@ struct write_batch_put *write_batch_put_any(
 void write_batch_put(
     struct write_batch *writes, uint16_t kind, struct bytes key, struct bytes value)
 {
-    CHECK(kind >= STORE_OFFSET); /* kinds that are private to storage have functions of their own */
+    CHECK(kind >= STORE_OFFSET); /* private kinds must use write_batch_put_any */
     (void)write_batch_put_any(writes, kind, key, value);
 }
 
@@ -244,9 +244,9 @@ static bool write_batch_append_flushes(const struct write_batch_append *append)
     return log->end_offset - log->body->flush_offset >= log->topic->config.flush_messages;
 }
 
-/* Set writes->durable if any append or put requires a sync before `done`, and request this sync. If
- * only durability=interval applies, request a sync after the interval, or at once if flush.ms is
- * shorter than the interval. */
+/* Request the sync that the write batch needs. If any append or put requires a sync before `done`,
+ * set writes->durable and request the sync at once. With only durability=interval, request it after
+ * the interval. A flush.ms shorter than the interval also requests it at once. */
 static void write_batch_set_level(struct storage *storage, struct write_batch *writes)
 {
     bool sync_puts = false, interval = false, sooner = false;

@@ -27,13 +27,13 @@
 
 enum { ALLOCATE_STEP_MIN = 64 * 1024, ALLOCATE_STEP_MAX = 32 * 1024 * 1024 };
 
-/* The part of a job that writes to one segment. The worker thread must not access `log` and
- * `segment`. */
+/* A run: the part of a write-back job that writes to one segment. `log` and `segment` belong to the
+ * event loop, so the worker thread is not allowed to access them. */
 struct run {
     struct log *log;
     struct segment *segment;
     struct disk_file *file; /* the segment's file; NULL: the job opens it */
-    char *directory;        /* the log's directory if the directory or the file is new, else NULL */
+    char *directory;        /* the log's directory, set only if it or the file is new */
     bool make_directory;    /* create the directory first */
     char *path;             /* path of the file if the job must open it, else NULL */
     struct iovec *iov;
@@ -96,8 +96,10 @@ static int writeback_run_check_size(struct disk *disk, struct run *run)
                                                    : 0;
 }
 
-/* Map the error of a failed file or directory sync to a write status. A failed sync can't be
- * retried, so it becomes -EIO and stops all writes, unless only a file descriptor was lacking. */
+/*
+ * Return the write status for a failed sync of a file or directory. A failed sync can't be retried,
+ * so the result is -EIO, which stops all writes. Only a lack of file descriptors keeps its error.
+ */
 static int sync_error(int status)
 {
     return status == -EMFILE || status == -ENFILE ? status : -EIO;
@@ -125,7 +127,10 @@ static int writeback_run_fill(struct disk *disk, struct run *run)
     return status < 0 ? sync_error(status) : 0;
 }
 
-/* Write the run. A transient file is closed at once, so that a job has only one of them open. */
+/*
+ * Write the run's batches to the segment file. If the file cache is full (run->transient), close
+ * the file at once, so that a job has at most one extra file open.
+ */
 static int writeback_run_write(struct disk *disk, struct run *run)
 {
     int status = writeback_run_fill(disk, run);
@@ -457,8 +462,8 @@ static uint64_t writeback_target(struct storage *storage)
     return lsn;
 }
 
-/* Return the log with the oldest unwritten record, or NULL if this record is not below `below` or
- * not yet written to the write-ahead log. */
+/* Return the log with the oldest record that is not in its segment yet. Return NULL if that
+ * record's lsn is at least `below`, or if the write-ahead log has not written the record yet. */
 static struct log *writeback_next_log(struct storage *storage, uint64_t below)
 {
     for (struct heap_node *node; (node = heap_first(&storage->writeback.ready));) {
@@ -545,9 +550,8 @@ static void writeback_job_start(struct storage *storage, uint64_t below)
     work_submit(storage->platform->work, &job->work);
 }
 
-/* Called when the write-ahead log finds no space on the disk. Frees the reserve (reserve.h),
- * because otherwise every commit would wait, even the deletion of a topic. Appends and write-back
- * wait until the disk has space. */
+/* Free the reserve (reserve.h) after the write-ahead log has found the disk full. Otherwise every
+ * commit would wait, even the deletion of a topic. Appends and write-back wait for free space. */
 static void writeback_free_space(struct storage *storage)
 {
     struct writeback *writeback = &storage->writeback;
@@ -646,7 +650,7 @@ void writeback_init(struct storage *storage)
     writeback->retry_timer.fire = writeback_retry_fired;
 }
 
-/* Free jobs that were submitted but not completed. No job may be running in the worker pool. */
+/* Free jobs that were submitted but not completed. Requires that none of them is running. */
 void writeback_done(struct storage *storage)
 {
     struct writeback *writeback = &storage->writeback;

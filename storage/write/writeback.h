@@ -30,10 +30,10 @@ struct storage;
 enum {
     WRITEBACK_JOBS_MAX = 2,                /* maximum number of jobs in the worker pool */
     WRITEBACK_RUNS_MAX = 32,               /* maximum number of segments in one job */
-    WRITEBACK_JOB_BYTES = 2 * 1024 * 1024, /* no further segment is added to a job of this size */
+    WRITEBACK_JOB_BYTES = 2 * 1024 * 1024, /* a job of this size takes no further segment */
     /* maximum number of record batches of one segment in one job; at most IOV_MAX */
     WRITEBACK_RUN_BATCHES = 1024,
-    /* number of steps in which the age of records is measured, each writeback_age_ms / 16 long */
+    /* append times are tracked in this many intervals, each of writeback_age_ms / 16 */
     WRITEBACK_MARKS = 16,
     WRITEBACK_RETRY_MS = 1000, /* pause after a write that found no disk space */
 };
@@ -57,7 +57,7 @@ struct writeback {
     bool all_requested; /* write everything back, because a commit found the ring full */
     bool full;          /* the disk is full: appends are refused */
     int full_status;    /* the error that has set `full`; 0: less than disk_free_min is free */
-    /* call hooks.space soon, because a commit that was refused may have another result now */
+    /* call hooks.space soon, so that refused commits are tried again */
     bool call_space_hook;
     bool paused;            /* start no jobs until retry_timer fires */
     bool no_fallocate;      /* the file system does not support fallocate */
@@ -92,9 +92,9 @@ int writeback_write_now(struct segment *segment, struct bytes bytes) MUST_CHECK;
 /* Truncate files that are longer than their segments. Recovery calls this after the last
  * writeback_write_now. */
 int writeback_truncate_files(struct storage *storage) MUST_CHECK;
-/* Log an error if a write has found that the segment's file lacks records that are not deleted.
- * Recovery calls this after the replay, because a later record of the write-ahead log may be the
- * deletion that has removed the file. */
+/* Log an error if write-back has found the segment's file too short and the missing records are not
+ * deleted. Recovery calls this only after the replay, because a later record of the write-ahead log
+ * may delete these records, which explains the missing data. */
 void writeback_log_short_file(const struct segment *segment);
 /* Move the log to the right heap (`ready` or `busy`) and update its key. Call this when the log's
  * first unwritten entry or body->busy has changed. */
@@ -103,9 +103,10 @@ void writeback_requeue(struct log *log);
 void writeback_remove_log(struct log *log);
 /* Set how much disk space is available, and how much of it must stay free. */
 void writeback_set_space(struct storage *storage, uint64_t available, uint64_t min);
-/* Refuse appends because the disk is full, and check its free space again every second. `status`:
- * the error of the write that failed; 0: no write failed, but less space is free than
- * disk_free_min. */
+/*
+ * Start to refuse appends because the disk is full, and check the free space again every second.
+ * `status` is the error of the failed write, or 0 if the free space only fell below disk_free_min.
+ */
 void writeback_disk_full(struct storage *storage, int status);
 /* Return whether the error may disappear without a restart. Such errors are a lack of disk space,
  * of memory, or of file descriptors. */
