@@ -14,7 +14,7 @@ enum { CHUNK_MIN = 1024, CHUNK_MAX = 256 * 1024, ALIGNMENT = 16 };
 
 struct arena_chunk {
     struct arena_chunk *next;
-    struct buffer *block; /* contains the chunk; NULL: it is from the heap */
+    struct buffer *block; /* pool buffer that holds the chunk; NULL: it is from the heap */
     size_t size, used;    /* size of `data` in bytes, and how many of them are allocated */
     _Alignas(ALIGNMENT) unsigned char data[];
 };
@@ -27,7 +27,7 @@ void arena_init(struct arena *arena, size_t limit)
 static struct arena_chunk *chunk_create(struct buffer_pool *pool, size_t size)
 {
     size_t bytes = sizeof(struct arena_chunk) + size;
-    bool aligned = sizeof(struct buffer) % ALIGNMENT == 0; /* the data follows this struct */
+    bool aligned = sizeof(struct buffer) % ALIGNMENT == 0; /* a buffer's data follows its struct */
     struct buffer *block = pool && aligned && size > CHUNK_MAX ? buffer_create(pool, bytes) : NULL;
     struct arena_chunk *chunk = block ? (void *)block->data : mem_try_alloc(bytes);
     if (chunk)

@@ -18,12 +18,11 @@ struct arena {
     struct arena_chunk *chunks; /* newest first */
     size_t used;                /* bytes allocated since the last reset */
     size_t held;                /* bytes of all chunks */
-    /* Limit in bytes, which applies to `used` and also to `held`. The owner may lower the limit
-     * after a reset. `held` can then exceed the limit, because arena_reset keeps a chunk; in this
-     * case no chunk is added. */
+    /* Limit in bytes for both `used` and `held`. If the owner lowers the limit after a reset, the
+     * chunk that arena_reset has kept may exceed the new limit. The arena then adds no chunk. */
     size_t limit;
-    /* If not NULL, large allocations reuse the blocks of this pool, which saves page faults. Then
-     * only the pool's thread may use the arena. arena_reset sets it to NULL. */
+    /* If not NULL, large allocations take their memory from this pool, which saves page faults. The
+     * arena may then be used only on the pool's thread. arena_reset sets this member to NULL. */
     struct buffer_pool *pool;
 };
 

@@ -57,7 +57,7 @@ size_t buffer_capacity_for(size_t capacity)
     return buffer_class_capacity(buffer_class(capacity), capacity);
 }
 
-/* Return whether the data of a buffer is in the same block of the heap as the buffer. */
+/* Return whether the data directly follows the struct buffer, in the same heap allocation. */
 static bool buffer_is_heap_block(const struct buffer *buffer)
 {
     return buffer->data == (const uint8_t *)(buffer + 1);
@@ -144,7 +144,7 @@ struct buffer *buffer_ref(struct buffer *buffer)
     return buffer;
 }
 
-/* Return whether a free buffer stays in its pool. */
+/* Return whether a released buffer goes to its pool's free list instead of being freed. */
 static bool buffer_is_kept(const struct buffer *buffer)
 {
     const struct buffer_pool *pool = buffer->pool;

@@ -27,10 +27,10 @@ struct buffer {
     size_t capacity;
     union {
         size_t len;          /* bytes in use; the owner sets it */
-        struct buffer *next; /* in a list of free buffers */
+        struct buffer *next; /* next buffer in the pool's free list, while unused */
     };
     uint8_t *data;
-    /* Frees a buffer that is part of a larger struct; NULL for the buffers of this file. */
+    /* Destructor for a buffer that is embedded in a larger struct; NULL for ordinary buffers. */
     void (*destroy)(struct buffer *buffer);
 };
 
@@ -46,7 +46,7 @@ struct buffer_pool {
 };
 
 void buffer_pool_init(struct buffer_pool *pool, size_t kept_max);
-/* Let the pool take its blocks from a region, and keep all of them. */
+/* Initialize a pool that takes its blocks from `region`. It keeps every such block for reuse. */
 void buffer_pool_init_region(struct buffer_pool *pool, uint8_t *region, size_t size);
 /* Free the memory of the pool. None of its buffers may be in use. Accepts a zeroed pool. */
 void buffer_pool_done(struct buffer_pool *pool);
@@ -56,15 +56,16 @@ void buffer_pool_done(struct buffer_pool *pool);
 struct buffer *buffer_create(struct buffer_pool *pool, size_t capacity) MUST_CHECK;
 /* Return the capacity of the buffer that buffer_create would return. */
 size_t buffer_capacity_for(size_t capacity);
-/* Return a buffer for bytes that the caller owns, or NULL when memory runs out. They must stay
- * until the last reference is released. */
+/* Wrap the caller's bytes in a buffer without copying them. The caller must keep the bytes valid
+ * until the last reference is released. Returns NULL if memory runs out. */
 struct buffer *buffer_borrow(uint8_t *data, size_t len) MUST_CHECK;
-/* Change the capacity and keep the content. Not for blocks of a region. A large block is usually
- * not copied, because realloc can move its pages. The caller must have the only reference. The
- * result replaces `buffer`. Returns NULL if memory runs out; `buffer` is unchanged then. */
+/* Change the capacity and keep the content. Requires that the caller has the only reference, and
+ * that the block is not in a pool's region. Returns the buffer to use instead of `buffer`. Returns
+ * NULL if memory runs out; `buffer` is unchanged then. A large block is usually not copied, because
+ * realloc can move its pages. */
 struct buffer *buffer_resize(struct buffer *buffer, size_t capacity) MUST_CHECK;
-/* Take a block of the heap out of its pool, so that another thread can use and release it. The
- * caller must have the only reference. */
+/* Detach a heap-allocated buffer from its pool, so that another thread can use and release the
+ * buffer. The caller must have the only reference. */
 void buffer_leave_pool(struct buffer *buffer);
 struct buffer *buffer_ref(struct buffer *buffer);
 /* Release a reference. When the last reference is released, the block returns to the pool. Accepts

@@ -34,7 +34,7 @@ static inline struct bytes bytes_text_or_null(const char *text)
 {
     return text ? bytes_text(text) : bytes_of(NULL, 0);
 }
-/* Return the run itself, or an empty one for null. */
+/* Return `run`, or empty bytes if `run` is null. */
 static inline struct bytes bytes_or_empty(struct bytes run)
 {
     return run.data ? run : bytes_of("", 0);
@@ -105,7 +105,7 @@ static inline void out_text(struct out *to, const char *text);
 void out_printf(struct out *out, const char *format, ...) PRINTF_LIKE(2, 3)
     __attribute__((nonnull(2)));
 
-/* Grow the buffer for `size` more bytes. For out_add. */
+/* Grow the buffer so that `size` more bytes fit. This is the slow path of out_add. */
 void out_grow(struct out *out, size_t size);
 static inline uint8_t *out_add(struct out *to, size_t size)
 {

@@ -17,7 +17,7 @@
 #define PRINTF_LIKE(format_index, first_index)                                                     \
     __attribute__((format(printf, format_index, first_index)))
 
-/* Print "FILE:LINE: check failed: TEXT" and abort. In an embedded broker, fail its scope. */
+/* Print "FILE:LINE: check failed: TEXT" and abort. An embedded broker stops instead (scope.h). */
 NORETURN void check_failed(const char *file, int line, const char *text);
 
 #define CHECK(expression)                                                                          \

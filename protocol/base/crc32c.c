@@ -125,11 +125,10 @@ static inline uint64_t crc32c_step1(uint64_t crc, uint8_t byte)
     return __crc32cb((uint32_t)crc, byte);
 }
 
-/* Return the same as the x86 function above, but without carry-less multiplication, which is a
- * separate extension on ARM. This is slower, but the function runs only twice for every three
- * lanes. The instructions on x86 also multiply by x^33, and the constants in `factor` allow for
- * that (tools/generators/crc32c_tables.py). So the second multiplication here multiplies by x^33,
- * too. */
+/* Return the same as the x86 function above. Carry-less multiplication is a separate extension on
+ * ARM, so this multiplies in software. That is slower, but happens only twice per three blocks. The
+ * constants in `factor` assume the extra factor x^33 that the x86 instructions introduce
+ * (tools/generators/crc32c_tables.py). So the result is multiplied by x^33 here, too. */
 static inline uint64_t crc32c_fold(uint64_t crc, uint32_t factor)
 {
     return crc32c_multiply(
@@ -154,8 +153,9 @@ uint32_t crc32c_by_instruction(uint32_t seed, const void *data, size_t len)
 
 #else
 
-/* Process three lanes at a time, until the rest of the input is shorter than three lanes. Inline,
- * because the compiler must know the constants. */
+/* Checksum the input in groups of three blocks of `lane` bytes, which the CPU processes in
+ * parallel. Stops when less than one group is left. Inline, because the compiler must know the
+ * constants. */
 BY_INSTRUCTION static inline uint64_t crc32c_sum_lanes(uint64_t crc, const uint8_t **at,
     size_t *len, size_t lane, uint32_t fold_two, uint32_t fold_one)
 {

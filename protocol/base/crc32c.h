@@ -1,8 +1,8 @@
 /*
  * crc32c.h - CRC-32C (Castagnoli), the checksum of Kafka's record batches (RFC 3720, B.4).
  *
- * Pure functions, usable from any thread. They use the processor's crc instruction if it has one;
- * the result is always the same.
+ * Pure functions, usable from any thread. They use the CPU's crc instruction if there is one; the
+ * result is always the same.
  */
 #ifndef PROTOCOL_BASE_CRC32C_H
 #define PROTOCOL_BASE_CRC32C_H

@@ -65,8 +65,8 @@ static inline int32_t cursor_i32(struct cursor *cursor)
 {
     return (int32_t)cursor_u32(cursor);
 }
-/* Decode a count of elements that have at least `size` bytes each. Sets `bad` and returns 0 if the
- * rest of the data is too short for them. */
+/* Decode the element count of a list whose elements have at least `size` bytes each. Sets `bad` and
+ * returns 0 if the remaining data is too short for that many elements. */
 static inline uint32_t cursor_count(struct cursor *cursor, size_t size)
 {
     uint32_t count = cursor_u32(cursor);

@@ -28,8 +28,8 @@ static inline struct bytes cursor_sized(struct cursor *cursor)
     return len == UINT32_MAX ? bytes_of(NULL, 0) : cursor_bytes(cursor, len);
 }
 
-/* Copy a text into the arena. Returns NULL for null and after an error. A NUL in the text and a
- * full arena are errors. */
+/* Decode a length-prefixed string and return a NUL-terminated copy in the arena. Returns NULL for a
+ * null string and after an error. A NUL in the string and a full arena are errors. */
 static inline const char *cursor_sized_text(struct cursor *cursor, struct arena *arena)
 {
     struct bytes text = cursor_sized(cursor);
@@ -51,7 +51,7 @@ static inline size_t cursor_count_max(struct cursor *cursor, size_t size, size_t
     return cursor->bad ? 0 : count;
 }
 
-/* Return the unread bytes, and leave them unread. */
+/* Return the remaining bytes without advancing the cursor. */
 static inline struct bytes cursor_rest(const struct cursor *cursor)
 {
     return bytes_of(cursor->at, cursor->left);

@@ -1,7 +1,7 @@
 /*
  * histogram.h - a histogram of times with fixed buckets, from 0.1 ms to 10 s.
  *
- * The owner's thread adds and reads. A zeroed struct is valid and empty.
+ * A histogram has no lock, so only one thread may use it. A zeroed struct is valid and empty.
  */
 #ifndef BASE_HISTOGRAM_H
 #define BASE_HISTOGRAM_H
@@ -12,12 +12,12 @@
 enum { HISTOGRAM_LIMITS = 16 };
 
 struct histogram {
-    /* counts[i] has the times above limit i - 1 and up to limit i; the last has all longer ones. */
+    /* counts[i] counts the times in (limit i - 1, limit i]. The last element counts longer ones. */
     uint64_t counts[HISTOGRAM_LIMITS + 1];
     uint64_t sum_ns;
 };
 
-/* Return the highest time in a bucket, in microseconds. */
+/* Return the inclusive upper limit of a bucket, in microseconds. */
 static inline int64_t histogram_limit_us(size_t bucket)
 {
     static const int32_t limits[HISTOGRAM_LIMITS] = { 100, 250, 500, 1000, 2500, 5000, 10000, 25000,

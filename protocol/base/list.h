@@ -77,7 +77,7 @@ static inline void list_splice(struct list *to, struct list *from)
 
 #define list_entry(node, type, member) container_of(node, type, member)
 
-/* Loop over all nodes. The loop body may remove `node` only with list_foreach_safe. */
+/* Loop over all nodes. Use list_foreach_safe if the loop body may remove `node`. */
 #define list_foreach(node, head)                                                                   \
     for (struct list *node = (head)->next; node != (head); node = node->next)
 #define list_foreach_safe(node, following, head)                                                   \

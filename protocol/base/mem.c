@@ -23,7 +23,7 @@ const char mem_exhausted[] = "out of memory";
 struct block {
     struct list link;
     struct scope_heap *heap; /* NULL: the block belongs to no scope */
-    size_t unused;           /* the memory after the header is aligned to 16 bytes */
+    size_t unused;           /* padding, to align the caller's memory to 16 bytes */
 };
 
 static void *mem_check(void *pointer)
@@ -46,7 +46,7 @@ static void unlock(struct scope_heap *heap)
     atomic_flag_clear_explicit(&heap->busy, memory_order_release);
 }
 
-/* Add a new block to a list. Returns the memory after its header. */
+/* Track a new block in `heap`, unless that is NULL. Returns the memory after the header. */
 static void *add_block(struct block *block, struct scope_heap *heap)
 {
     if (!block)
@@ -169,7 +169,7 @@ void *mem_zalloc_huge(size_t size)
     if (size < HUGE_PAGE)
         return mem_zalloc(size, 1);
     size = whole_huge_pages(size);
-    /* mmap aligns only to small pages, so map more, and unmap the rest. */
+    /* mmap aligns only to small pages. So map one more huge page, and unmap the unaligned ends. */
     uint8_t *mapped =
         mmap(NULL, size + HUGE_PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     mapped = mem_check(mapped == MAP_FAILED ? NULL : mapped);
@@ -204,7 +204,7 @@ char *mem_try_strndup(const char *text, size_t len)
 {
     char *copy = allocate(len + 1);
     if (copy) {
-        if (len) /* `text` may be NULL otherwise */
+        if (len) /* `text` may be NULL if `len` is 0 */
             memcpy(copy, text, len);
         copy[len] = '\0';
     }

@@ -2,8 +2,9 @@
  * mem.h - memory allocation. All other code of the program uses these functions, not malloc.
  *
  * The functions without "try" in their names never return NULL: if memory runs out, they call
- * check_failed. So hold no lock that other threads need. Use them for sizes that the program
- * chooses. For a size that comes from a client or a file, check it first and use mem_try_alloc.
+ * check_failed. That call does not return, so never use them while holding a lock that other
+ * threads need. Use them for sizes that the program chooses. For a size that comes from a client or
+ * a file, check it first and use mem_try_alloc.
  */
 #ifndef BASE_MEM_H
 #define BASE_MEM_H
@@ -29,9 +30,9 @@ void *mem_try_realloc(void *pointer, size_t size) MUST_CHECK;
 char *mem_try_strdup(const char *text) MUST_CHECK;
 /* Return a copy of `len` bytes, with a NUL added, or NULL if memory runs out. */
 char *mem_try_strndup(const char *text, size_t len) MUST_CHECK;
-/* Return `size` zeroed bytes for data that is accessed in random order. If there are 2 MiB or more,
- * the memory has huge pages where the system allows them, which makes such accesses faster. Free
- * them with mem_free_huge, not with mem_free. */
+/* Return `size` zeroed bytes for data that is accessed in random order. From 2 MiB on, the memory
+ * uses huge pages if the system allows, which makes such accesses faster. Free the memory with
+ * mem_free_huge, not with mem_free. */
 void *mem_zalloc_huge(size_t size) __attribute__((malloc, returns_nonnull));
 /* Free memory that mem_zalloc_huge has returned, with the same size. Accepts NULL. */
 void mem_free_huge(void *pointer, size_t size);
@@ -53,7 +54,7 @@ static inline size_t mem_text_size(const char *text)
  * doubled each time. The caller must limit `need`, because mem_grow fails if memory runs out. */
 #define mem_grow(array, capacity, need)                                                            \
     ((array) = mem_grow_if_full((array), (capacity), (need), sizeof(*(array))))
-/* For mem_grow: grow an array that is too small. */
+/* Grow an array that is too small. This is the slow path of mem_grow. */
 void *mem_grow_bytes(void *array, size_t *capacity, size_t need, size_t element_size);
 static inline void *mem_grow_if_full(
     void *array, size_t *capacity, size_t need, size_t element_size)

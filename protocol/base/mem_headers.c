@@ -1,8 +1,9 @@
 /*
- * Whether memory has headers: see mem.c. The library replaces the value by true.
+ * Says whether allocations begin with a header (mem.c). libmillrace overrides this weak default
+ * with true.
  *
- * It is in a file of its own, because clang uses the value of a constant that it sees, even if the
- * constant is weak.
+ * The definition is in a separate file, because clang inlines the value of a constant that it sees,
+ * even if the constant is weak.
  */
 #include "protocol/base/scope.h"
 

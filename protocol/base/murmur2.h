@@ -14,8 +14,8 @@
 /* MurmurHash2, 32 bits, seed 0x9747b28c. */
 uint32_t murmur2(struct bytes key);
 
-/* Return the partition for a non-null key, out of `count` > 0: the hash without its sign bit,
- * modulo `count`. */
+/* Return the partition of a non-null key in a topic with `count` > 0 partitions: the hash without
+ * its sign bit, modulo `count`. */
 static inline int32_t murmur2_partition(struct bytes key, int32_t count)
 {
     return (int32_t)((murmur2(key) & INT32_MAX) % (uint32_t)count);

@@ -1,4 +1,4 @@
-/* The process of a program. See process.h. */
+/* See process.h. */
 #include "protocol/base/process.h"
 
 #include <errno.h>
@@ -13,7 +13,7 @@ void process_reserve_standard_files(void)
         if (fcntl(fd, F_GETFD) >= 0)
             continue;
         int placeholder = open("/", O_PATH | O_CLOEXEC);
-        if (placeholder > STDERR_FILENO) /* another thread was faster */
+        if (placeholder > STDERR_FILENO) /* another thread has filled `fd` meanwhile */
             (void)close(placeholder);
     }
 }
@@ -23,7 +23,8 @@ uint64_t process_locked_memory_limit(void)
     struct rlimit limit;
     if (getrlimit(RLIMIT_MEMLOCK, &limit) || limit.rlim_cur == RLIM_INFINITY)
         return 0;
-    /* mmap(2) has EAGAIN for too much locked memory. The mapping has no pages. */
+    /* Try to map more than the limit, without access to any page. If new mappings are locked,
+     * mmap(2) fails with EAGAIN. */
     size_t size = limit.rlim_cur + (size_t)sysconf(_SC_PAGESIZE);
     void *probe = mmap(NULL, size, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     if (probe == MAP_FAILED)

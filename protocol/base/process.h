@@ -4,14 +4,14 @@
 
 #include <stdint.h>
 
-/* Occupy those of the descriptors 0 to 2 that the program has closed. Call it before a descriptor
- * is created: otherwise that one would get the program's output, or be replaced by its next dup2.
- * The placeholders stay. They act like closed descriptors: read and write fail with EBADF, and
- * child processes do not inherit them. */
+/* Open a placeholder for each of the descriptors 0 to 2 that the host program has closed. Call this
+ * before opening a file or socket. Otherwise the new descriptor could get one of these numbers, and
+ * then receive the program's output or be replaced by its next dup2. The placeholders stay open,
+ * but act as if closed: read and write fail with EBADF, and child processes do not inherit them. */
 void process_reserve_standard_files(void);
 
-/* Return RLIMIT_MEMLOCK if it limits new memory, because the program has called mlockall with
- * MCL_FUTURE; otherwise 0. */
+/* Return RLIMIT_MEMLOCK if that limit applies to all new memory, which is so after mlockall with
+ * MCL_FUTURE. Otherwise return 0. */
 uint64_t process_locked_memory_limit(void);
 
 #endif

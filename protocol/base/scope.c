@@ -18,8 +18,8 @@ enum { FILES_PER_WORD = 64, FILES_SIZE = SCOPE_FILES_MAX / 8 };
 struct resource {
     struct list link;
     void *address;             /* NULL: a child process */
-    size_t size;               /* of a mapping */
-    void (*end)(void *object); /* of an object */
+    size_t size;               /* size of a mapping */
+    void (*end)(void *object); /* destructor of an object */
     pid_t child;
 };
 

@@ -1,16 +1,16 @@
 /*
- * scope.h - lets a broker inside a program fail without ending the program.
+ * scope.h - lets an embedded broker fail without ending the host program.
  *
- * In `millrace serve`, check_failed ends the process. The threads of a broker in a program work for
- * a *scope* instead, and scope_call runs their code. If this code calls check_failed, the scope has
- * failed, and scope_call returns at once, by longjmp. On the other threads of the scope, scope_call
- * returns when they allocate memory the next time. Nothing uses the state of the broker any more.
- * When all threads have ended, scope_free returns to the process what the broker has taken from it:
- * memory, mappings, files and child processes. The scope has lists of them.
+ * In `millrace serve`, check_failed ends the process. The threads of an embedded broker belong to a
+ * *scope* instead, and run their code inside scope_call. There, check_failed marks the scope as
+ * failed and leaves scope_call by longjmp. The other threads of the scope leave scope_call at their
+ * next memory allocation. After that, the broker's state is never used again. The scope tracks the
+ * broker's memory, mappings, files and child processes, so that they can be released once all its
+ * threads have ended (scope_free).
  *
- * So while a thread holds a lock, it must not allocate memory, except with mem_try_alloc.
+ * An allocation may thus jump. So a thread that holds a lock may allocate only with mem_try_alloc.
  *
- * A thread without a scope has no lists, and scope_call only calls the function.
+ * On a thread without a scope, nothing is tracked, and scope_call only calls the function.
  */
 #ifndef BASE_SCOPE_H
 #define BASE_SCOPE_H
@@ -36,11 +36,11 @@ struct scope_heap {
 };
 
 struct scope {
-    /* Called on the thread that fails, once. It must not allocate memory. May be NULL. */
+    /* Called once, on the failing thread. May be NULL. Allocating memory in it is forbidden. */
     void (*failing)(struct scope *scope);
     atomic_bool failed;
-    atomic_flag claimed;        /* set by the thread that writes the next two members */
-    bool out_of_memory;         /* the cause of the failure; valid once `failed` is set */
+    atomic_flag claimed; /* set by the first failing thread, which fills the next two members */
+    bool out_of_memory;  /* the failure was a lack of memory; valid once `failed` is set */
     char text[SCOPE_TEXT_SIZE]; /* the cause as a message */
     atomic_uint threads;
     struct scope_heap heaps[SCOPE_HEAPS];
@@ -49,7 +49,7 @@ struct scope {
     struct list resources; /* mappings, objects, child processes; protected by `lock` */
 };
 
-/* The scope of a thread, and the memory list that it uses. */
+/* The scope that a thread belongs to, and the list that tracks the thread's allocations. */
 struct scope_thread {
     struct scope *scope;
     struct scope_heap *heap; /* NULL: new memory belongs to no scope */
@@ -68,17 +68,17 @@ void scope_free(struct scope *scope);
 /* Free the scope itself. Accepts a zeroed struct. */
 void scope_done(struct scope *scope);
 
-/* Let the calling thread work for a scope, or for none (NULL), until the next call. Threads that it
- * starts with thread_start work for the same scope. */
+/* Put the calling thread into `scope`, or into no scope if it is NULL. Threads that the caller
+ * starts with thread_start inherit the scope. */
 void scope_enter(struct scope *scope);
-/* Call a function. Returns whether it has returned; false: the scope has failed. */
+/* Run `call`. Returns true if it ran to its end, and false if the thread's scope has failed. */
 bool scope_call(void (*call)(void *context), void *context);
 /* Call a function as scope_call does, but in the given scope. */
 bool scope_call_in(struct scope *scope, void (*call)(void *context), void *context);
-/* If the scope of this thread has failed, return from scope_call. */
+/* If this thread's scope has failed, jump out of the enclosing scope_call. */
 void scope_check(void);
-/* Choose the list for new memory of this thread. NULL: the memory stays when the scope is freed.
- * Returns the list before. scope_call restores it. */
+/* Set the list that tracks this thread's new allocations, and return the previous list. With NULL,
+ * they are not tracked and survive scope_free. scope_call restores the list when it returns. */
 static inline struct scope_heap *scope_use_heap(struct scope_heap *heap)
 {
     struct scope_heap *before = scope_thread.heap;
@@ -86,14 +86,13 @@ static inline struct scope_heap *scope_use_heap(struct scope_heap *heap)
     return before;
 }
 
-/* The parts of scope_call, for functions that a callback of the program calls: a failure must not
- * jump over its frames.
+/* An open-coded scope_call, for broker functions that are called from a callback of the host
+ * program. There, a failure must not longjmp over the host program's stack frames.
  *
  *     scope_begin(&guard);
  *     if (setjmp(guard.jump) == 0)
  *         ...
- *     scope_end(&guard);
- */
+ *     scope_end(&guard); */
 struct scope_guard {
     struct scope_guard *outer;
     struct scope_heap *heap;
@@ -111,16 +110,16 @@ static inline void scope_end(const struct scope_guard *guard)
     scope_thread.heap = guard->heap;
 }
 
-/* Register an open file with the scope of this thread, and unregister it before close. */
+/* Make this thread's scope track an open file. Call scope_file_closing before closing it. */
 void scope_file_opened(int fd);
 void scope_file_closing(int fd);
-/* Register and unregister a mapping. Returns 0 or -ENOMEM. */
+/* Track a memory mapping; returns 0 or -ENOMEM. Call scope_unmapping before munmap. */
 int scope_mapped(void *address, size_t size) MUST_CHECK;
 void scope_unmapping(const void *address);
-/* Register an object of another library, which `end` frees. */
+/* Track an object of another library, so that scope_free calls `end`. scope_let_go undoes this. */
 int scope_hold(void *object, void (*end)(void *object)) MUST_CHECK;
 void scope_let_go(const void *object);
-/* Register a child process after its start, and unregister it before waitpid. */
+/* Track a child process that was just started. Call scope_child_ended before waitpid. */
 int scope_child_started(pid_t child) MUST_CHECK;
 void scope_child_ended(pid_t child);
 
@@ -128,9 +127,9 @@ void scope_child_ended(pid_t child);
 
 /* Detach an allocation from its scope, so that it survives scope_free. Accepts NULL. */
 void mem_keep(void *pointer);
-/* Free all memory in a list of a scope. */
+/* Free all allocations that `heap` tracks. */
 void mem_free_heap(struct scope_heap *heap);
 extern const char mem_exhausted[]; /* the text for check_failed when memory runs out */
-extern const bool mem_has_headers; /* true in programs that contain libmillrace */
+extern const bool mem_has_headers; /* blocks have headers for scopes; true with libmillrace */
 
 #endif

@@ -64,7 +64,7 @@ void thread_prefer_latency(void)
         uint32_t priority;
         uint64_t runtime, deadline, period;
     } attributes = { 0 };
-    /* RESET_ON_FORK would take a negative nice value from other threads. */
+    /* Skip a thread with a negative nice value: RESET_ON_FORK would reset it in new threads. */
     if (syscall(SYS_sched_getattr, 0, &attributes, sizeof(attributes), 0) ||
         attributes.policy != SCHED_OTHER || attributes.nice < 0)
         return;

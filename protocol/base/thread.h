@@ -1,4 +1,4 @@
-/* thread.h - starts threads that leave the signals of the process alone, and tunes them. */
+/* thread.h - starts threads that do not receive the process's signals, and tunes scheduling. */
 #ifndef BASE_THREAD_H
 #define BASE_THREAD_H
 
@@ -6,14 +6,15 @@
 
 #include "protocol/base/check.h"
 
-/* Start a thread that gets no signals, except those that a fault of its own causes: a program's
- * handler for crashes must see them. It works for the scope of the caller (scope.h): then it ends
- * when the scope fails, and its result is NULL. Returns 0 or an errno. */
+/* Start a thread with all signals blocked, except those for faults such as SIGSEGV, which the host
+ * program's crash handler must see. The thread inherits the caller's scope (scope.h). A thread in a
+ * scope ends when the scope fails, and its result is always NULL. Returns 0 or an errno. */
 int thread_start(pthread_t *ret, void *(*run)(void *context), void *context) MUST_CHECK;
 
-/* Ask for short time slices for this thread, but not for those that it starts. When it wakes, it
- * then preempts threads that compute; its share of the processor stays the same. Has no effect
- * before Linux 6.12, and if the thread has a raised priority or another policy than the default. */
+/* Ask the kernel for short time slices for the calling thread. When the thread wakes, it then
+ * preempts CPU-bound threads, while its share of the CPU stays the same. Threads that it starts are
+ * not affected. Has no effect before Linux 6.12, or if the thread has a raised priority or a
+ * non-default scheduling policy. */
 void thread_prefer_latency(void);
 
 #endif

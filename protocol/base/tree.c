@@ -91,9 +91,9 @@ static struct tree_node *tree_remove_last(struct tree_node *node, struct tree_no
     return tree_rebalance(node);
 }
 
-/* Remove the root of a subtree, and return the new root: the element that sorts just before the old
- * one. If there is no left child, the root is on the lowest level and its right subtree is at most
- * one leaf, which becomes the new root. */
+/* Remove the root of a subtree, and return the new root. That is normally the element that sorts
+ * just before the old root. A root without a left child is on the lowest level, so it has at most
+ * one leaf on its right, and that leaf becomes the new root. */
 static struct tree_node *tree_remove_root(struct tree_node *node)
 {
     if (!node->left)

@@ -26,7 +26,8 @@ struct tree {
 
 /* Return the element with this key, or NULL. */
 struct tree_node *tree_find(const struct tree *tree, const void *key);
-/* Return the smallest element >= `key` (tree_at) or > `key` (tree_after); NULL if there is none. */
+/* tree_at returns the smallest element >= `key`, and tree_after the smallest element > `key`. Both
+ * return NULL if there is none. */
 struct tree_node *tree_at(const struct tree *tree, const void *key);
 struct tree_node *tree_after(const struct tree *tree, const void *key);
 /* Return the greatest element <= `key`, or NULL. */
@@ -36,9 +37,9 @@ struct tree_node *tree_first(const struct tree *tree);
 void tree_insert(struct tree *tree, const void *key, struct tree_node *node);
 /* Remove the element with this key and return it; NULL if there is none. */
 struct tree_node *tree_remove(struct tree *tree, const void *key);
-/* Remove the first element and return it, in O(1) on average but without rebalancing; NULL if there
- * is none. Use it to destroy all elements: until it returns NULL, no other function may use the
- * tree. */
+/* Remove and return the first element, or NULL if the tree is empty. Takes O(1) on average, because
+ * it does not rebalance. Use it only to destroy all elements: call no other function on the tree
+ * until tree_drain has returned NULL. */
 struct tree_node *tree_drain(struct tree *tree);
 
 #endif

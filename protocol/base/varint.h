@@ -33,8 +33,8 @@ static inline int64_t varint_unzigzag(uint64_t raw)
 const uint8_t *varint_read_raw(const uint8_t *at, const uint8_t *end, int bits, uint64_t *ret);
 
 /* Read a number of up to `bits` bits. Nearly all numbers in records have one or two bytes, so these
- * cases come first. A field usually has the same number of bytes in consecutive records, so the
- * processor predicts the branches and does not wait for the length. */
+ * cases come first. A field usually has the same number of bytes in consecutive records, so the CPU
+ * predicts the branches well. */
 static inline bool varint_read_bits(const uint8_t **at, const uint8_t *end, int bits, int64_t *ret)
 {
     const uint8_t *from = *at;

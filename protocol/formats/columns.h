@@ -1,9 +1,9 @@
 /*
  * columns.h - helps to describe a schema as SQL columns.
  *
- * A type that contains itself has no finite description, and one that uses the same types again and
- * again can have a huge one. So columns_enter refuses a type that is being described, or that would
- * make the text too long; the caller then writes VARCHAR, the type of any value as JSON.
+ * A recursive type has no finite description, and a type that repeats other types can have a huge
+ * one. So columns_enter refuses a type that is nested in itself, and any type once the text is too
+ * long. The caller then writes VARCHAR, and the column holds the value as JSON.
  */
 #ifndef PROTOCOL_FORMATS_COLUMNS_H
 #define PROTOCOL_FORMATS_COLUMNS_H
@@ -29,7 +29,7 @@ struct columns {
     int depth;
 };
 
-/* Begin to describe a type that contains others. Returns false if it must be VARCHAR. */
+/* Begin to describe a record, array or map. Returns false if the caller must write VARCHAR. */
 static inline bool columns_enter(
     struct columns *columns, struct columns_type *level, const void *type)
 {
@@ -50,8 +50,8 @@ static inline void columns_leave(struct columns *columns, const struct columns_t
     columns->depth--;
 }
 
-/* Write the name of a column or a member, as a quoted SQL name, and a comma before it if it is not
- * the first. */
+/* Append the name of a column or struct member as a quoted SQL name. A comma precedes it unless
+ * `index` is 0. */
 static inline void columns_name(struct columns *columns, struct bytes name, size_t index)
 {
     out_text(columns->text, index ? ", \"" : "\"");

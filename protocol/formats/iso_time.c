@@ -14,7 +14,7 @@ __extension__ typedef __int128 int128;
 
 enum {
     DAYS_PER_ERA = 146097,
-    DAYS_TO_1970 = 719468, /* since 0000-03-01 */
+    DAYS_TO_1970 = 719468, /* days from 0000-03-01 to 1970-01-01 */
     YEAR_DIGITS_MAX = 9,
     NS_PER_S = 1000 * 1000 * 1000,
     NS_PER_MS = 1000 * 1000,

@@ -18,7 +18,7 @@ struct iso_time {
 
 struct iso_date {
     int64_t year;
-    int month, day; /* from 1 */
+    int month, day; /* both are counted from 1 */
 };
 
 /* Divide and round down, also below zero. */
@@ -31,11 +31,14 @@ static inline int64_t divide_down(int64_t a, int64_t b)
 struct iso_date iso_date_of(int64_t days);
 int64_t iso_days_of(struct iso_date date);
 
-/* Write the text of any time, without a NUL. Return its length. */
+/* Write `ms` as ISO 8601 text, without a NUL, and return the length. Accepts any value. */
 size_t iso_time_write(int64_t ms, uint8_t to[ISO_TIME_SIZE_MAX]);
-/* Read a text as iso_time_write writes it. The time of day, its seconds and their fraction may be
- * missing. A space may replace the T, a comma the point, and " UTC", another offset such as
- * "+02:00" or nothing (which means UTC) the Z. Returns 0 or -EINVAL. */
+/*
+ * Parse a time in the format of iso_time_write. Returns 0 or -EINVAL. Also accepts these variants:
+ * - The time of day, its seconds or their fraction may be missing.
+ * - A space may replace the T, and a comma may replace the point.
+ * - The Z may be missing, which means UTC, or be replaced by " UTC" or an offset such as "+02:00".
+ */
 int iso_time_read(struct bytes text, struct iso_time *ret) MUST_CHECK;
 
 /* Write a time of day, without a NUL, in at most 18 bytes: "10:00:00.123", with three, six or nine

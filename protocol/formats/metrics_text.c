@@ -4,7 +4,7 @@
 #include <string.h>
 
 enum {
-    NUMBER_SIZE = 32, /* bytes that a number can need */
+    NUMBER_SIZE = 32, /* maximum length of a formatted number */
     NS_PER_S = 1000000000,
 };
 
@@ -34,7 +34,7 @@ struct bytes metrics_clean_text(struct bytes text, struct out *buffer)
 
 /* ---- values ---- */
 
-/* out_printf would take most of the time of a scrape. */
+/* Format the number by hand, because out_printf would take most of the time of a scrape. */
 static void write_number(struct out *out, uint64_t number, size_t digits_min)
 {
     char text[NUMBER_SIZE];
@@ -110,7 +110,7 @@ static void text_begin(void *context, const struct metric *metric)
     static const char total[] = "_total";
     struct metrics_text *text = context;
     size_t len = strlen(metric->name);
-    /* In OpenMetrics the name of a counter has _total in its samples only. */
+    /* OpenMetrics omits a counter's suffix _total in the HELP and TYPE lines. */
     if (text->open_metrics && metric->type == METRIC_COUNTER)
         len -= sizeof(total) - 1;
     out_text(&text->out, "# HELP ");
@@ -119,7 +119,7 @@ static void text_begin(void *context, const struct metric *metric)
     if (text->open_metrics)
         write_escaped(&text->out, bytes_text(metric->help));
     else
-        out_text(&text->out, metric->help); /* the table has no \ and no line ends */
+        out_text(&text->out, metric->help); /* help texts contain nothing to escape */
     out_text(&text->out, "\n# TYPE ");
     out_bytes(&text->out, metric->name, len);
     out_text(&text->out, " ");
@@ -150,7 +150,7 @@ static void write_part(struct out *out, const struct metric *metric, const char 
 static void text_histogram(void *context, const struct metric *metric,
     const struct metric_label *labels, size_t label_count, const struct histogram *histogram)
 {
-    /* the limits of histogram.h in seconds, as OpenMetrics writes them */
+    /* the bucket limits of histogram.h in seconds, in the notation of OpenMetrics */
     static const char *const limits[] = { "0.0001", "0.00025", "0.0005", "0.001", "0.0025", "0.005",
         "0.01", "0.025", "0.05", "0.1", "0.25", "0.5", "1.0", "2.5", "5.0", "10.0", "+Inf" };
     _Static_assert(sizeof(limits) / sizeof(limits[0]) == HISTOGRAM_LIMITS + 1, "one for each");

@@ -2,8 +2,8 @@
  * metrics_text.h - writes metrics in the text format 0.0.4 of Prometheus, or in that of OpenMetrics
  * 1.0.
  *
- * Texts of users are in label values only, with \\, " and line ends escaped. Bytes that are not
- * UTF-8, and NUL, become U+FFFD.
+ * Text from users appears only in label values, where backslashes, quotes and newlines are escaped.
+ * Bytes that are not UTF-8, and NUL, become U+FFFD.
  */
 #ifndef PROTOCOL_FORMATS_METRICS_TEXT_H
 #define PROTOCOL_FORMATS_METRICS_TEXT_H
@@ -17,7 +17,7 @@ enum metric_type { METRIC_COUNTER, METRIC_GAUGE, METRIC_HISTOGRAM };
 enum metric_unit {
     UNIT_NUMBER,
     UNIT_BYTES,
-    UNIT_SECONDS, /* the sink gets nanoseconds */
+    UNIT_SECONDS, /* values are passed to the sink in nanoseconds */
 };
 
 struct metric {
@@ -35,7 +35,8 @@ struct metric_label {
     struct bytes value;
 };
 
-/* Receives all metrics, also those without a sample. The samples of a metric follow its `begin`. */
+/* Callbacks that receive metrics. `begin` is called for each metric, even one without samples. The
+ * metric's samples follow. */
 struct metrics_sink {
     void *context;
     void (*begin)(void *context, const struct metric *metric);
@@ -45,8 +46,8 @@ struct metrics_sink {
         size_t label_count, const struct histogram *histogram);
 };
 
-/* Return the text of a label for the output: NUL, and all bytes beyond ASCII if the text is not
- * UTF-8, become U+FFFD. The result is `text` itself, or a copy in `buffer`. */
+/* Return a label value that is safe to output. NUL bytes become U+FFFD. If the text is not valid
+ * UTF-8, so do all its non-ASCII bytes. The result is `text` itself, or a copy in `buffer`. */
 struct bytes metrics_clean_text(struct bytes text, struct out *buffer);
 
 struct metrics_text {
@@ -56,7 +57,7 @@ struct metrics_text {
 
 /* Return a sink that appends to text->out. */
 struct metrics_sink metrics_text_sink(struct metrics_text *text);
-/* Append the end that OpenMetrics demands. */
+/* Append the "# EOF" line if the format is OpenMetrics. */
 void metrics_text_end(struct metrics_text *text);
 
 #endif

@@ -11,8 +11,8 @@
 #include "protocol/base/bytes.h"
 
 enum {
-    FORMATS_DEPTH_MAX = 64,     /* levels of nested data */
-    FORMATS_LEN_MAX = 64 << 20, /* bytes of a record, in JSON and in its binary format */
+    FORMATS_DEPTH_MAX = 64,     /* maximum nesting depth of data */
+    FORMATS_LEN_MAX = 64 << 20, /* maximum size of a record in bytes, as JSON or binary */
 };
 
 struct output {
@@ -29,10 +29,10 @@ static inline struct output output_to(struct out *out)
 /* Return the error after a function has returned false: -EBADMSG or -ENOMEM. */
 int output_status(const struct output *to);
 
-/* For output_room: grow the buffer, if the limit allows it. */
+/* Grow the buffer if the limit allows it. This is the slow path of output_room. */
 uint8_t *output_grow(struct output *to, size_t size);
-/* Return the end of the buffer, with room for `size` more bytes; NULL if there is none. The caller
- * adds to out->len what it has written there. */
+/* Make room for `size` more bytes and return a pointer to it, or NULL on failure. After writing
+ * there, the caller adds the number of bytes written to out->len. */
 static inline uint8_t *output_room(struct output *to, size_t size)
 {
     struct out *out = to->out;

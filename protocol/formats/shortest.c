@@ -18,7 +18,7 @@
 __extension__ typedef unsigned __int128 uint128;
 
 enum {
-    POINT_MIN = -3, /* a lower position of the decimal point needs an exponent */
+    POINT_MIN = -3, /* with the decimal point outside this range, an exponent is used */
     POINT_MAX = 16,
 };
 
@@ -43,7 +43,7 @@ static struct digits shortest_digits(uint64_t c, int q, bool closer)
     int k = (q * 1262611 - (closer ? 524031 : 0)) >> 22; /* floor(log10(size of the interval)) */
     int shift = q + ((-k * 1741647) >> 19) + 1;          /* 1741647 / 2^19 is log2(10) */
     const uint64_t *power = powers[-k - POWERS_FIRST];
-    uint64_t odd = c & 1; /* the midpoints themselves are read as the neighbour, if that is even */
+    uint64_t odd = c & 1; /* for an odd c, exclude the midpoints: they round to even */
     uint64_t lower = multiply_sticky(power, (4 * c - 2 + closer) << shift) + odd;
     uint64_t middle = multiply_sticky(power, 4 * c << shift);
     uint64_t upper = multiply_sticky(power, (4 * c + 2) << shift) - odd;
@@ -61,8 +61,8 @@ static struct digits shortest_digits(uint64_t c, int q, bool closer)
     return (struct digits){ unit + up, k };
 }
 
-/* Return the eight digits of a number below 10^8 as the bytes of a word, the first in the lowest.
- * Each step divides all parts of the word at once: by 10^4, by 100, and by 10. */
+/* Convert a number below 10^8 to eight digit values, one per byte, with the first digit in the
+ * lowest byte. Each step splits all parts of the word at once: by 10^4, then 100, then 10. */
 static inline uint64_t eight_digits(uint64_t value)
 {
     uint64_t high = value / 10000, word = high | (value - high * 10000) << 32;
@@ -104,7 +104,7 @@ static size_t write_plain(const uint8_t *digits, int count, int point, uint8_t *
         memcpy(to, digits, len);
         return whole;
     }
-    memcpy(to, digits, POINT_MAX); /* a fixed size is faster */
+    memcpy(to, digits, POINT_MAX); /* copying a fixed size is faster */
     to[whole] = '.';
     memcpy(to + whole + 1, digits + whole, len - whole);
     return len + 1;
@@ -128,7 +128,7 @@ static size_t write_digits(struct digits number, uint8_t *to)
     return (size_t)(at - to) + shortest_uint((uint64_t)(point < 1 ? 1 - point : point - 1), at);
 }
 
-/* Write the number whose bits are `fraction` (with `fraction_bits` bits) and `exponent`. */
+/* Write a non-negative IEEE 754 number, given its fraction field and its biased exponent. */
 static size_t write_number(
     uint64_t fraction, int fraction_bits, int exponent, int bias, uint8_t *to)
 {

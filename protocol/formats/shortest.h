@@ -18,8 +18,8 @@ enum { SHORTEST_SIZE_MAX = 32 };
 size_t shortest_double(double value, uint8_t to[SHORTEST_SIZE_MAX]);
 size_t shortest_float(float value, uint8_t to[SHORTEST_SIZE_MAX]);
 
-/* Write an integer in decimal, without a NUL. `to` has room for 20 bytes, which can all change.
- * Return its length. */
+/* Write an integer in decimal, without a NUL, and return its length. `to` needs room for 20 bytes,
+ * and all of them may be overwritten. */
 size_t shortest_uint(uint64_t value, uint8_t *to);
 
 #endif

@@ -6,7 +6,7 @@
 
 enum { UUID_SIZE = 16, UUID_TEXT_SIZE = 36 };
 
-/* Return whether a hyphen stands before this byte of a UUID. */
+/* Return whether the text form has a hyphen before byte `i` of the UUID. */
 static inline bool uuid_hyphen_before(int i)
 {
     return i == 4 || i == 6 || i == 8 || i == 10;
@@ -23,7 +23,7 @@ static inline void uuid_text_write(const uint8_t uuid[UUID_SIZE], uint8_t to[UUI
     }
 }
 
-/* Read a text. Returns false if it has another form. */
+/* Parse the text form of a UUID. Returns false if the text is malformed. */
 static inline bool uuid_text_read(struct bytes text, uint8_t to[UUID_SIZE])
 {
     const uint8_t *at = text.data;

@@ -13,7 +13,7 @@ struct http_reader {
     llhttp_t parser;
     enum stage stage;
     size_t body_max;
-    size_t framing; /* bytes of the head; later, bytes since the last part of the body */
+    size_t framing; /* size of the head so far; later, bytes since the last body data */
     bool after_cr;  /* the last byte that was parsed is CR */
 };
 
@@ -121,8 +121,8 @@ static int parse(struct http_message *message, struct bytes *input, size_t len)
     return error == HPE_USER ? -EFBIG : -EPROTO;
 }
 
-/* Parse up to `len` bytes of the head. A line that ends with a bare LF gets a CR: RFC 9112, section
- * 2.2, lets a recipient accept such lines, and people type them, but llhttp refuses them. */
+/* Parse up to `len` bytes of the request or status line and the headers. Inserts a CR before a bare
+ * LF, which llhttp would refuse. People type such lines, and RFC 9112, section 2.2, allows them. */
 static int parse_head(struct http_message *message, struct bytes *input, size_t len)
 {
     const uint8_t *end = memchr(input->data, '\n', len);

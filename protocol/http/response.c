@@ -23,7 +23,7 @@ static const char *status_text(int status)
     case 502: return "Bad Gateway";
     case 503: return "Service Unavailable";
     case 504: return "Gateway Timeout";
-    default: return ""; /* the text is optional */
+    default: return ""; /* HTTP allows an empty reason phrase */
     }
 }
 

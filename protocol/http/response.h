@@ -8,7 +8,7 @@ struct http_head {
     int status;
     const char *type; /* Content-Type */
     const char *more; /* further header lines, each with its \r\n; or NULL */
-    size_t length;    /* of the body */
+    size_t length;    /* size of the body in bytes */
     bool closing;     /* the connection ends after this response */
     bool streaming;   /* the body has no length, and ends with the connection */
 };

@@ -32,7 +32,7 @@ static char *decode(struct bytes text, bool plus)
     return decoded;
 }
 
-/* Return the part of `rest` before the first `mark`, and remove it and the mark from `rest`. */
+/* Return the part of `rest` before the first `mark`, and advance `rest` past that mark. */
 static struct bytes cut(struct bytes *rest, char mark)
 {
     const uint8_t *at = rest->len ? memchr(rest->data, mark, rest->len) : NULL;

@@ -18,8 +18,8 @@ struct url {
     size_t count;
 };
 
-/* Return the path of a URL with %XX decoded, for mem_free; or NULL if it is malformed or has a zero
- * byte. It need not be UTF-8. */
+/* Return the path of a URL with %XX decoded. The result need not be UTF-8; free it with mem_free.
+ * Returns NULL if the path is malformed or contains a zero byte. */
 char *url_path(struct bytes text);
 /* Split and decode a URL such as "/api/records?topic=a%20b&key=c+d". Returns 0, or -EINVAL if it is
  * malformed, has a zero byte, is not UTF-8 or has too many parameters. Call url_done in any case.
@@ -34,8 +34,8 @@ const char *url_get(const struct url *url, const char *name);
 int url_number(
     const struct url *url, const char *name, int64_t min, int64_t max, int64_t *ret) MUST_CHECK;
 
-/* Parse decimal digits, with a minus sign if min < 0. Returns 0, or -EINVAL for any other text and
- * for numbers outside of min to max. */
+/* Parse a decimal integer. A minus sign is allowed only if min < 0. Returns 0, or -EINVAL for any
+ * other text and for numbers outside of [min, max]. */
 int url_integer(const char *text, int64_t min, int64_t max, int64_t *ret) MUST_CHECK;
 
 #endif

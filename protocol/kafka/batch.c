@@ -186,8 +186,8 @@ void batch_set_crc(uint8_t *batch)
 
 void batch_set_timestamp(uint8_t *batch, bool log_append_time, int64_t max_timestamp)
 {
-    /* Only bytes from the attributes to the maximum timestamp change, both included. Their old and
-     * new checksums are enough to update the checksum of the batch. */
+    /* Only the header bytes from the attributes through the maximum timestamp change. The old and
+     * new checksums of these bytes are enough to update the checksum of the batch. */
     enum { PATCH_SIZE = BATCH_AT_MAX_TIMESTAMP + 8 - BATCH_AT_ATTRIBUTES };
     uint8_t *patch = batch + BATCH_AT_ATTRIBUTES;
     uint16_t attributes = be_get16(batch + BATCH_AT_ATTRIBUTES);

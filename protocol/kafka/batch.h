@@ -145,11 +145,11 @@ enum batch_outcome batch_parse(struct bytes from, struct batch_view *ret) MUST_C
  * the batch. Use this for scans that do not read the records. ret->size is the size of the whole
  * batch, even if `from` is shorter; ret->records is null. */
 enum batch_outcome batch_parse_header(struct bytes from, struct batch_view *ret) MUST_CHECK;
-/* Decode the first batch of `run`, which has one batch after the other, and remove it from the run.
- * Returns the results of batch_parse. If the result is not BATCH_OK, `run` is unchanged. */
+/* Decode the first of the consecutive batches in `run`, and advance `run` past it. Returns the
+ * results of batch_parse. If the result is not BATCH_OK, `run` is unchanged. */
 enum batch_outcome batch_next(struct bytes *run, struct batch_view *ret) MUST_CHECK;
-/* Find the offset after the last whole batch of a run; *ret_end is unchanged if there is none.
- * Returns BATCH_END if the run consists of whole batches, else the reason why it does not. */
+/* Set *ret_end to the offset after the last whole batch in `run`; leave it unchanged if there is
+ * none. Returns BATCH_END if `run` has only whole batches, otherwise the error of batch_parse. */
 enum batch_outcome batch_run_end(struct bytes run, int64_t *ret_end);
 /* Verify the checksum. Returns BATCH_OK or BATCH_BAD_CRC. */
 enum batch_outcome batch_check(const struct batch_view *batch) MUST_CHECK;
@@ -175,8 +175,8 @@ void batch_set_crc(uint8_t *batch);
 /* ---- validation of produced batches -------------------------------------------------------- */
 
 struct batch_rules {
-    /* The batch is from a client. If false, it is from a coordinator, which may write control
-     * batches, any offset range, and batches without a sequence. */
+    /* True if the batch is from a client. False if it is from a coordinator, which may write
+     * control batches, any offset range, and batches without a sequence. */
     bool client;
     bool zstd_refused;  /* set for Produce requests before version 7 */
     bool keys_required; /* set for compacted topics */

@@ -24,7 +24,7 @@
 
 #include "protocol/base/mem.h"
 
-/* The data of empty strings and bytes, because a NULL pointer would mean null. */
+/* Empty strings and bytes point here, because a NULL pointer would mean null. */
 static const uint8_t empty_run[1];
 
 /* Sizes of numbers in bytes; 0 for types of variable length. */

@@ -110,8 +110,8 @@ struct message {
     struct versions versions, flexible;
 };
 
-/* An API. `served` has the versions that the broker supports, `advertised` the versions that
- * ApiVersions lists. */
+/* A Kafka API. `served` are the versions that the broker supports. `advertised` are the versions
+ * that ApiVersions lists. */
 struct api_schema {
     const char *name;
     const struct message *request, *response;
@@ -176,8 +176,9 @@ int codec_decode(const struct message *message, int16_t version, struct reader *
 
 /* ---- encoding ---- */
 
-/* Record bytes that are not copied into the output. They must be sent after its first `position`
- * bytes. The list is ordered by position; several entries can have the same position. */
+/* Record batches that the encoder has not copied into its output. The sender must insert them after
+ * the first `position` bytes of the output. A list of these is ordered by position, and several
+ * entries can have the same position. */
 struct external {
     size_t position; /* where in `out` the records belong */
     struct records records;

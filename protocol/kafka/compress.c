@@ -91,7 +91,8 @@ static void end_zstd_decompress(void *context)
     (void)ZSTD_freeDCtx(context); /* fails only for static contexts */
 }
 
-/* Register a new context with the scope. Returns 0, or -ENOMEM, also if `context` is NULL. */
+/* Register a new codec context with the thread's scope (scope.h). Returns -ENOMEM if `context` is
+ * NULL or can't be registered; in the second case, frees the context. */
 static int keep(void *context, void (*end)(void *context))
 {
     int r = context ? scope_hold(context, end) : -ENOMEM;
@@ -162,8 +163,7 @@ bool codec_by_name(struct bytes name, enum codec *ret)
     return false;
 }
 
-/* Return `codec_default` for COMPRESS_LEVEL_DEFAULT, else the level from `min` to `max` that is
- * nearest to `level`. */
+/* Return `level`, limited to [min, max]. Return `codec_default` for COMPRESS_LEVEL_DEFAULT. */
 static int clamp_level(int level, int codec_default, int min, int max)
 {
     if (level == COMPRESS_LEVEL_DEFAULT)
@@ -186,9 +186,9 @@ static size_t sink_len(const struct sink *sink)
     return sink->out->len - sink->start;
 }
 
-/* Make room for `need` more bytes, but for at most `limit` + 1 bytes in total: the extra byte shows
- * that the output is too long. Returns -E2BIG if it is already too long, or -ENOMEM. Memory grows
- * by doubling. */
+/* Make room for `need` more bytes of output, but for at most `limit` + 1 bytes in total. If a codec
+ * fills the extra byte, the output is too long. The memory grows by doubling. Returns -E2BIG if the
+ * output is already too long, or -ENOMEM. */
 static int sink_grow(struct sink *sink, size_t need)
 {
     size_t len = sink_len(sink);
@@ -481,7 +481,7 @@ static int zstd_error(size_t code)
 static int zstd_read_frames(ZSTD_DCtx *context, struct bytes from, struct sink *sink)
 {
     ZSTD_inBuffer in = { from.data, from.len, 0 };
-    size_t left = 0; /* 0: at the end of a frame */
+    size_t left = 0; /* zstd's hint for more input; 0 between two frames */
     for (;;) {
         ZSTD_outBuffer to = { 0 };
         if (left == 0 && !zstd_frame_begins(bytes_of(from.data + in.pos, in.size - in.pos)))
@@ -547,7 +547,7 @@ static int zstd_write(struct compressor *compressor, int level, struct bytes fro
     uint8_t *at = out->data + out->len;
     size_t made = ZSTD_compress2(context, at, out->capacity - out->len, from.data, from.len);
     if (ZSTD_isError(made))
-        r = -ENOMEM; /* ZSTD_compressBound bytes are enough, so only memory can be missing */
+        r = -ENOMEM; /* the output has room for ZSTD_compressBound, so memory ran out */
     else
         out->len += made;
     if (ZSTD_sizeof_CCtx(context) > COMPRESS_KEEP_MAX) {

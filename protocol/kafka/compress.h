@@ -35,9 +35,11 @@ enum codec {
 enum {
     /* The default of each codec, as in Kafka's clients: gzip 6, lz4 fast, zstd 3. */
     COMPRESS_LEVEL_DEFAULT = INT_MIN,
-    /* Limit for decompression: data of more than COMPRESS_RATIO_FREE bytes may be at most
-     * COMPRESS_RATIO_MAX times as large as its compressed form. (gzip cannot exceed 1,032, lz4 255,
-     * snappy 22; zstd has no limit.) */
+    /*
+     * Limit against decompression bombs. Output of up to COMPRESS_RATIO_FREE bytes is always
+     * allowed. Larger output may be at most COMPRESS_RATIO_MAX times the compressed size. (The
+     * highest possible ratio is 1,032 for gzip, 255 for lz4 and 22 for snappy; zstd has no limit.)
+     */
     COMPRESS_RATIO_MAX = 1100,
     COMPRESS_RATIO_FREE = 64 << 20,
     /* Contexts and scratch memory of more bytes than this are freed after use. */

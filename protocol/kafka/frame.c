@@ -114,8 +114,8 @@ static int frame_front_size(struct frame_input *input, size_t *ret_size)
     return frame_refuse(input, -EMSGSIZE, "frame larger than the limit");
 }
 
-/* Move the waiting bytes to the start of a block with this capacity. If the current block has no
- * other bytes, it may be resized; otherwise a new block is created. Returns 0 or -ENOMEM. */
+/* Move the bytes of the incomplete frame to the start of a block with this capacity. Resizes the
+ * current block if it is large and holds nothing else. Returns 0 or -ENOMEM. */
 static int frame_move_to_block(struct frame_input *input, size_t capacity)
 {
     size_t count = frame_bytes_waiting(input);
@@ -152,8 +152,8 @@ static bool frame_fits_block(const struct frame_input *input, size_t total)
     const struct buffer *block = input->buffer;
     if (!block || block->len == block->capacity)
         return false;
-    /* While the size is unknown, at most 3 bytes are waiting. If there is little room after them,
-     * use a new block: copying 3 bytes is cheaper than a short read. */
+    /* The frame's size is not known yet, so at most 3 of its bytes have arrived. If there is little
+     * room after them, use a new block: copying 3 bytes is cheaper than a short read. */
     if (total == 0)
         return block->capacity - block->len >= PROBE / 4;
     return block->capacity - input->taken >= size_min(total, TRUST);

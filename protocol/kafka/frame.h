@@ -51,10 +51,10 @@ void frame_input_init(struct frame_input *input, struct buffer_pool *pool, size_
 /* Free the memory of the input. Frames that were returned stay valid. Accepts a zeroed input. */
 void frame_input_done(struct frame_input *input);
 
-/* Return a pointer to the memory for the next bytes of the stream, and its size, which is at least
- * one byte. The pointer is valid until the next call with this input. Call this function at the
- * start, or after frame_input_next has returned -EAGAIN, but never while a whole frame is waiting.
- * Returns 0, -ENOMEM, or the error of frame_input_next. */
+/* Provide memory into which the caller reads the next bytes of the stream: *ret_len bytes, at least
+ * one, at *ret_at. The memory is valid until the next call with this input. Call this only at the
+ * start, or after frame_input_next has returned -EAGAIN. Returns 0, -ENOMEM, or the error of
+ * frame_input_next. */
 int frame_input_reserve(struct frame_input *input, uint8_t **ret_at, size_t *ret_len) MUST_CHECK;
 /* Add the `len` bytes that were received into the reserved memory. */
 void frame_input_received(struct frame_input *input, size_t len);

@@ -31,8 +31,8 @@ int request_header_decode(struct reader *reader, struct request_header *ret_head
 int response_encode(const struct api_schema *api, int16_t version, int32_t correlation_id,
     const void *body, struct out *out, struct externals *externals) MUST_CHECK;
 
-/* For clients, which means tests and tools: encode a whole request, and decode the header of a
- * response. `client_id` may be null. */
+/* Encode a whole request, and decode the header of a response. Only the clients in tests and tools
+ * need these two functions. `client_id` may be null. */
 int request_encode(const struct api_schema *api, int16_t version, int32_t correlation_id,
     struct bytes client_id, const void *body, struct out *out) MUST_CHECK;
 int response_header_decode(const struct api_schema *api, int16_t version, struct reader *reader,

@@ -109,13 +109,13 @@ struct batch_builder {
 /* Start a batch. The builder must be zeroed or have been used before; its memory is reused. */
 void batch_builder_begin(struct batch_builder *builder, const struct batch_options *options);
 void batch_builder_done(struct batch_builder *builder);
-/* Return the size of the batch before compression. batch_builder_size returns its current size, and
- * batch_builder_size_with its size after appending `record`. (Compression can enlarge
- * incompressible data, by less than 1 % + 64 bytes.) */
+/* batch_builder_size returns the current size of the batch before compression.
+ * batch_builder_size_with returns what that size would be after appending `record`. (Compression
+ * can enlarge incompressible data, by less than 1 % + 64 bytes.) */
 size_t batch_builder_size(const struct batch_builder *builder);
 size_t batch_builder_size_with(
     const struct batch_builder *builder, const struct record_view *record);
-/* Return whether batch_builder_size_with is not greater than `max`. */
+/* Return whether the uncompressed batch has at most `max` bytes after appending `record`. */
 static inline bool batch_builder_fits(
     const struct batch_builder *builder, const struct record_view *record, size_t max);
 /* Append a record at the next offset. Returns 0; -E2BIG if the batch would exceed 2 GiB or 2^31

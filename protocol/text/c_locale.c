@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Return the locale "C". For it, glibc returns a static object: nothing can fail or needs to be
- * freed. */
+/* Return the locale "C". glibc returns a static object for this locale, so the call can't fail and
+ * the result needs no freeing. */
 static locale_t c_locale(void)
 {
     return newlocale(LC_ALL_MASK, "C", (locale_t)0);

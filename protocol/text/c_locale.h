@@ -1,9 +1,9 @@
 /*
  * c_locale.h - functions of the C library as they work in the locale "C".
  *
- * The locale belongs to the program that contains the broker, and a plugin can set it, too. It may
- * have a decimal comma, letters above 127, another lower case of 'I' (Turkish), and translated
- * messages that are not UTF-8. tools/checks/tidy.py bans the functions that depend on it.
+ * A program that embeds the broker, or a plugin, may set another locale. That locale may have a
+ * decimal comma, letters above 127, another lower case of 'I' (Turkish), and translated messages
+ * that are not UTF-8. So tools/checks/tidy.py bans the locale-dependent functions.
  *
  * The threads of the broker keep the program's locale, because they run the program's callbacks.
  */
@@ -72,8 +72,8 @@ struct double_text c_format_double(const char *format, double value);
 const char *c_strerror(int error);
 const char *c_strsignal(int signal);
 
-/* Give the calling thread the locale "C", for calls of other libraries that depend on it. Returns
- * the locale for c_locale_end, which restores it. */
+/* Switch the calling thread to the locale "C", before calling a locale-dependent library. Returns
+ * the previous locale; pass it to c_locale_end to switch back. */
 locale_t c_locale_begin(void);
 void c_locale_end(locale_t before);
 

@@ -21,7 +21,7 @@ enum text_mark {
     TEXT_MARK_PARTIAL, /* `start` may be the beginning of a mark: call again with more bytes */
 };
 
-/* Return the mark at the beginning of `start`, the first bytes of a text, and its length. */
+/* Return the byte-order mark with which `start` begins. *ret_len gets the mark's length. */
 enum text_mark text_mark(struct bytes start, size_t *ret_len);
 
 /* Converts UTF-16 to UTF-8. The text may arrive in pieces of any size. */

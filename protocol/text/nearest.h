@@ -19,17 +19,19 @@ struct nearest {
 /* Start to look for the known name that is most similar to `wanted`, which must stay valid until
  * the last nearest_offer. */
 void nearest_init(struct nearest *nearest, const char *wanted);
-/* Compare a known name with `wanted`. `name` becomes the best name if it needs fewer changes than
- * all names offered before. The limit is a third of the length of `wanted`, but at least two
- * changes, or one if `wanted` has fewer than three characters. Swapping two neighbouring characters
- * counts as one change, and so does a difference in letter case only. If `name` starts with
- * `wanted`, and `wanted` has at least three characters, the rest of `name` counts as one change. */
+/*
+ * Offer a known name as a suggestion for `wanted`. `name` becomes the best name if its edit
+ * distance is within the limit and lower than that of all earlier names. The limit is a third of
+ * the length of `wanted`, but at least 2; it is 1 if `wanted` has fewer than three characters.
+ * A swap of two neighbouring characters counts as one edit, and so does a difference in letter case
+ * only. If `wanted` has at least three characters and is a prefix of `name`, that is one edit too.
+ */
 void nearest_offer(struct nearest *nearest, const char *name);
-/* Do the same, and keep a copy of the name if it becomes the best one. */
+/* Like nearest_offer, but copy the name if it becomes the best one. */
 void nearest_offer_bytes(struct nearest *nearest, struct bytes name);
 
-/* Return how many changes turn one name into the other, ignoring letter case; SIZE_MAX if a name is
- * empty or too long. */
+/* Return the edit distance of two names, ignoring letter case. Returns SIZE_MAX if a name is empty
+ * or too long. */
 size_t nearest_changes(const char *a, const char *b);
 
 #endif

@@ -96,7 +96,7 @@ int quantity_read(struct bytes text, enum quantity kind, int64_t plain, int64_t 
         len++;
     struct bytes unit = trimmed(bytes_of(text.data + len, text.len - len));
     if (!unit.len && kind != QUANTITY_INTERVAL && memchr(text.data, '.', len))
-        return -EINVAL; /* in many countries, 1.000 is a thousand */
+        return -EINVAL; /* refuse "1.000", which means a thousand in many countries */
     return quantity_scale(
         bytes_of(text.data, len), unit.len ? quantity_unit(unit, kind) : plain, ret);
 }

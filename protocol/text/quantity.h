@@ -18,14 +18,16 @@ enum quantity {
     QUANTITY_INTERVAL, /* a duration in SQL: M is a minute, and "5.0" needs no unit */
 };
 
-/* Read a decimal number and its unit, with optional spaces around both. The number may have a sign
- * and, before a unit, a fraction. A number without a unit is multiplied by `plain`, or refused if
- * that is 0. Returns 0, or -EINVAL, also if the result is no whole number of 64 bits. */
+/*
+ * Parse a decimal number and its unit. Spaces are allowed around both. The number may have a sign,
+ * and may have a fraction if a unit follows. `plain` is the factor for a number without a unit; 0
+ * makes the unit mandatory. Returns -EINVAL for bad text or if the result is not a 64-bit integer.
+ */
 int quantity_read(struct bytes text, enum quantity kind, int64_t plain, int64_t *ret) MUST_CHECK;
 
 /* Return the bytes or milliseconds of a unit, or 0 if there is no such unit. */
 int64_t quantity_unit(struct bytes name, enum quantity kind);
-/* Multiply a number, in any form that strtod takes, by a unit. Returns as quantity_read does. */
+/* Parse `number`, in any format of strtod, and multiply it by `unit`. Fails like quantity_read. */
 int quantity_scale(struct bytes number, int64_t unit, int64_t *ret) MUST_CHECK;
 
 #endif

@@ -8,7 +8,8 @@
 #include "protocol/base/mem.h"
 #include "protocol/text/url_passwords.h"
 
-/* From U+061C on: Unicode's Bidi_Control, and the separators U+2028 and U+2029. */
+/* Return whether `code` is a control character. That includes Unicode's Bidi_Control characters and
+ * the separators U+2028 and U+2029. */
 static bool is_control(uint32_t code)
 {
     return code < 0x20 || (code >= 0x7f && code <= 0x9f) || code == 0x061c || code == 0x200e ||

@@ -1,9 +1,9 @@
 /*
  * terminal.h - all output of the programs on standard output and standard error.
  *
- * Records, names and the errors of servers are untrusted text. In a message they must not send
- * commands to a terminal or reorder the line. Before it exits, a program calls terminal_flush to
- * check for errors of stdout.
+ * Records, names and the errors of servers are untrusted text. These functions filter such text, so
+ * that it can't send escape sequences to a terminal or reorder the line. Before it exits, a program
+ * calls terminal_flush to check for errors of stdout.
  */
 #ifndef PROTOCOL_TEXT_TERMINAL_H
 #define PROTOCOL_TEXT_TERMINAL_H
@@ -13,10 +13,10 @@
 #include "protocol/base/bytes.h"
 
 struct terminal_character {
-    size_t len;    /* in bytes; a byte that is not valid UTF-8 is a character of its own */
-    uint32_t code; /* the code point; U+FFFD for such a byte */
-    /* false: not valid, a control character (C0, DEL, C1), a separator of lines or paragraphs, or a
-     * control of bidirectional text */
+    size_t len;    /* in bytes; each byte of invalid UTF-8 counts as one character */
+    uint32_t code; /* the code point; U+FFFD for invalid UTF-8 */
+    /* False for invalid UTF-8, control characters (C0, DEL, C1), line and paragraph separators, and
+     * controls of bidirectional text. */
     bool printable;
 };
 
@@ -26,10 +26,10 @@ struct terminal_character terminal_character(struct bytes text);
  * tabs and line ends stay; "\r\n" becomes "\n". */
 size_t terminal_filter(char *text, size_t len, bool lines);
 
-/* Print text for people on stdout, filtered. */
+/* Print human-readable text on stdout. Unprintable characters are replaced (terminal_filter). */
 void terminal_print(const char *format, ...) PRINTF_LIKE(1, 2);
 void terminal_vprint(const char *format, va_list arguments) PRINTF_LIKE(1, 0);
-/* Print a message on stderr, filtered, and without the passwords of URLs. */
+/* Print a message on stderr. Unprintable characters are replaced, and URL passwords hidden. */
 void terminal_message(const char *format, ...) PRINTF_LIKE(1, 2);
 void terminal_vmessage(const char *format, va_list arguments) PRINTF_LIKE(1, 0);
 /* Erase the line of a progress message on stderr, which must be a terminal. */
@@ -37,11 +37,11 @@ void terminal_erase_line(void);
 
 /* Print compact JSON and a newline on stdout. Characters that are not printable become \uXXXX. */
 void terminal_json(struct bytes json);
-/* Write data for programs to stdout byte for byte. Returns false after an error. */
+/* Write `data` to stdout unfiltered, for other programs to read. Returns false after an error. */
 bool terminal_data(struct bytes data);
 
-/* Return the first error of stdout as -errno, or 0. Call it right after writing to stdout with
- * other functions than these: stdio keeps only the fact of an error, not its cause. */
+/* Return the first write error of stdout as -errno, or 0. Code that writes to stdout directly must
+ * call this right afterwards, because stdio remembers that an error occurred but not its errno. */
 int terminal_status(void);
 /* Flush stdout and return terminal_status(). */
 int terminal_flush(void);

@@ -1,12 +1,12 @@
-/* url_passwords.c - see url_passwords.h. In doubt it hides too much. */
+/* See url_passwords.h. If it is unclear where a secret ends, this file hides too much. */
 #include "protocol/text/url_passwords.h"
 
 #include "protocol/base/bytes.h"
 
-/* The limit for the bytes between "://" and the '@', if they contain blanks. */
+/* Maximum distance from "://" to the '@' if the user or password contains blanks. */
 enum { BLANK_PASSWORD_MAX = 256 };
 
-/* The text is read at `from` and written at `to`, which is never behind it. */
+/* The state of an in-place edit: text is read at `from` and written at `to`, with to <= from. */
 struct hiding {
     char *to;
     const char *from;
@@ -41,7 +41,7 @@ static size_t url_length(const char *text)
     return len;
 }
 
-/* Return whether a port follows a colon, and not the beginning of a password. */
+/* Return whether `text`, which follows a colon, is a port number rather than a password. */
 static bool is_port(const char *text)
 {
     return strchr(" \t\r\n/?#,;:.'\")", text[strspn(text, "0123456789")]);
@@ -81,7 +81,9 @@ static bool names_secret(const char *name, size_t len)
     return false;
 }
 
-/* Hide the secret parameters up to the end of a URL, or to the next "://" in a list of them. */
+/*
+ * Hide the values of secret parameters. Stop at `end`, or at the "://" of the next URL in a list.
+ */
 static void hide_parameters(struct hiding *hiding, const char *end)
 {
     const char *name = NULL; /* the current parameter's name, in the result */
@@ -102,7 +104,7 @@ static void hide_parameters(struct hiding *hiding, const char *end)
 char *url_passwords_hide(char *text)
 {
     struct hiding hiding = { text, text };
-    const char *end = text; /* of the last URL */
+    const char *end = text; /* end of the most recent URL */
     for (const char *mark; (mark = strstr(hiding.from, "://"));) {
         keep(&hiding, (size_t)(mark - hiding.from));
         size_t before = (size_t)(hiding.to - text);

@@ -29,31 +29,32 @@
 
 struct avro_schema;
 
-/* Read a schema. `references` are schemas whose named types it uses; each may use the types of
- * those before it. Returns 0; -EINVAL with a message in `error`; -ENOMEM. */
+/* Parse a schema. `references` are other schemas whose named types this schema uses. Each reference
+ * may use the types of earlier ones. Returns 0, -ENOMEM, or -EINVAL with a message in `error`. */
 int avro_schema_parse(struct bytes json, const struct bytes *references, size_t reference_count,
     struct avro_schema **ret, char *error, size_t error_size) MUST_CHECK;
-/* Accepts NULL. */
+/* Free a schema. Accepts NULL. */
 void avro_schema_free(struct avro_schema *schema);
 
-/* Append a record as JSON. Returns 0; -EBADMSG if the data does not fit the schema, has bytes left
- * over or exceeds a limit (output.h); -ENOMEM. After an error `json` has its old length. */
+/* Convert the Avro record `data` to JSON and append it to `json`. Returns 0, -ENOMEM or -EBADMSG.
+ * -EBADMSG means that the data does not fit the schema, has bytes left over or exceeds a limit
+ * (output.h). After an error `json` has its old length. */
 int avro_to_json(const struct avro_schema *schema, struct bytes data, struct out *json) MUST_CHECK;
-/* Do the same, but only for the fields i with wanted[i]. NULL means all fields. */
+/* Like avro_to_json, but write field i only if wanted[i] is set. NULL selects all fields. */
 int avro_fields_to_json(const struct avro_schema *schema, struct bytes data, const bool *wanted,
     struct out *json) MUST_CHECK;
-/* Call `wants` for each field of the record, and return the array of the results. Returns NULL if
- * the schema is not a record. The caller frees the array with mem_free. */
+/* Build the `wanted` array for avro_fields_to_json by calling `wants` with each field's name.
+ * Returns NULL if the schema is not a record. The caller frees the array with mem_free. */
 bool *avro_wanted(const struct avro_schema *schema, bool (*wants)(void *context, struct bytes name),
     void *context);
-/* Append the default values of the record's fields as members of a JSON object, each with a comma
- * after it: "a":1,"b":null, - Returns 0 or -ENOMEM. */
+/* Append the default values of the record's fields as members of a JSON object. Each member is
+ * followed by a comma, as in `"a":1,"b":null,`. Returns 0 or -ENOMEM. */
 int avro_defaults_to_json(const struct avro_schema *schema, struct out *json) MUST_CHECK;
 /* Return the name of a required field for which `has` returns false, or null if there is none. */
 struct bytes avro_missing(
     const struct avro_schema *schema, bool (*has)(void *context, struct bytes name), void *context);
-/* Append a record in binary. Returns 0; -EINVAL with a message in `error` that names the field;
- * -ENOMEM. After an error `data` has its old length. */
+/* Convert `json` to an Avro record and append it to `data`. Returns 0, -ENOMEM, or -EINVAL with a
+ * message in `error` that names the field. After an error `data` has its old length. */
 int avro_from_json(const struct avro_schema *schema, struct bytes json, struct out *data,
     char *error, size_t error_size) MUST_CHECK;
 

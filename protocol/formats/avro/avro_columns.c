@@ -14,7 +14,7 @@ static void write_struct(struct columns *columns, const struct avro_type *type)
     out_text(columns->text, ">");
 }
 
-/* Write a type that contains others. */
+/* Write the SQL type of a record, array or map. */
 static void write_nested(struct columns *columns, const struct avro_type *type)
 {
     struct columns_type level;
@@ -32,7 +32,7 @@ static void write_nested(struct columns *columns, const struct avro_type *type)
     columns_leave(columns, &level);
 }
 
-/* Write the type of a union: that of its branches, apart from null, if they have the same one. */
+/* Write the SQL type that all non-null branches of a union share, or VARCHAR if they differ. */
 static void write_union(struct columns *columns, const struct avro_type *type)
 {
     struct out *text = columns->text;

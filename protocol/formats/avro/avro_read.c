@@ -19,7 +19,7 @@ struct avro_reader {
     const uint8_t *at, *end;
     struct output json;
     int depth;
-    const bool *wanted; /* of the outermost record: which fields; NULL: all */
+    const bool *wanted; /* which fields of the outermost record to write; NULL: all */
 };
 
 static bool read_value(struct avro_reader *reader, const struct avro_type *type);
@@ -33,7 +33,7 @@ static bool read_run(struct avro_reader *reader, size_t len, struct bytes *ret)
     return true;
 }
 
-/* Read bytes or a string. */
+/* Read a length-prefixed value: Avro's bytes or string. */
 static bool read_bytes(struct avro_reader *reader, struct bytes *ret)
 {
     int64_t len;
@@ -55,7 +55,7 @@ static bool write_clock(struct output *json, int64_t value, int64_t unit)
     return len && json_add_string(json, bytes_of(text, len));
 }
 
-/* Read an int or a long. */
+/* Convert an Avro int or long to JSON, as a number or as its logical type. */
 static bool read_integer(struct avro_reader *reader, const struct avro_type *type)
 {
     int64_t value;
@@ -93,7 +93,7 @@ static bool read_double(struct avro_reader *reader)
     return json_add_double(&reader->json, value);
 }
 
-/* Read bytes or a fixed. */
+/* Convert a value of Avro's type bytes or fixed to JSON. */
 static bool read_binary(struct avro_reader *reader, const struct avro_type *type)
 {
     struct bytes bytes;
@@ -210,7 +210,7 @@ static bool read_union(struct avro_reader *reader, const struct avro_type *type)
     return branch && read_value(reader, branch);
 }
 
-/* Read a value that contains others. */
+/* Convert a record, array or map to JSON, within the limit for nesting. */
 static bool read_nested(struct avro_reader *reader, const struct avro_type *type)
 {
     if (++reader->depth > FORMATS_DEPTH_MAX)

@@ -2,7 +2,7 @@
  * Reads Avro schemas. See avro_schema.h.
  *
  * A schema is read in one pass over its JSON, because a type must be defined before it is used. The
- * defaults are encoded afterwards, so that a record in binary can take them as they are.
+ * defaults are encoded afterwards, so that they can be copied into binary records unchanged.
  */
 #include "protocol/formats/avro/avro_schema.h"
 
@@ -15,8 +15,8 @@
 
 enum {
     SCHEMA_MEMORY_MAX = 64 << 20,
-    /* The default of a record may leave out fields that have defaults themselves. Each pass encodes
-     * the defaults that need only those of the passes before. */
+    /* A default of record type may omit fields that have defaults themselves. So defaults are
+     * encoded in several passes, and each pass can use the results of the earlier ones. */
     DEFAULT_PASSES = 8,
 };
 
@@ -53,7 +53,7 @@ static struct avro_type *create_type(struct avro_parser *parser, enum avro_kind 
     return type;
 }
 
-/* Set *ret to "space.name", or to `name` if that has a point or if there is no namespace. */
+/* Set *ret to the full name "space.name". If `name` has a dot or `space` is empty, use `name`. */
 static int join_name(
     struct avro_parser *parser, struct bytes space, struct bytes name, struct bytes *ret)
 {
@@ -71,8 +71,8 @@ static int join_name(
     return 0;
 }
 
-/* Find a named type. A name without a point belongs to the namespace around it; many schemas use
- * such names also for types without a namespace. */
+/* Find a named type. A name without a dot is looked up in the enclosing namespace first. Then it is
+ * looked up without a namespace, because many schemas rely on that. */
 static int find_type(
     struct avro_parser *parser, struct bytes name, struct bytes space, struct avro_type **ret)
 {
@@ -97,7 +97,7 @@ static int find_primitive(struct bytes name)
         "bytes", "string" };
     for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
         if (bytes_equal_text(name, names[i]))
-            return (int)i; /* enum avro_kind begins in this order */
+            return (int)i; /* `names` is in the order of enum avro_kind */
     }
     return -1;
 }
@@ -165,7 +165,7 @@ static int create_named(struct avro_parser *parser, enum avro_kind kind,
     return 0;
 }
 
-/* Allocate one field for each item of an array. */
+/* Allocate type->fields, with one element for each item of the JSON array `items`. */
 static int create_fields(
     struct avro_parser *parser, struct avro_type *type, const struct json_value *items)
 {
@@ -174,7 +174,7 @@ static int create_fields(
     return type->fields ? 0 : -ENOMEM;
 }
 
-/* Copy a field's name, also as the JSON text that begins a member. */
+/* Set field->name to a copy of the name, and field->key to its JSON form, "name":. */
 static int set_field_name(struct avro_parser *parser, struct avro_field *field, struct bytes name)
 {
     struct arena *arena = &parser->schema->arena;
@@ -352,7 +352,7 @@ static int parse_type(struct avro_parser *parser, const struct json_value *json,
     return *ret ? 0 : -ENOMEM;
 }
 
-/* Encode the defaults of a record's fields, as far as possible. Adds their number to *ret_count. */
+/* Encode those defaults of a record that can be encoded now, and count them in *ret_count. */
 static int encode_defaults(struct avro_schema *schema, struct avro_type *record, size_t *ret_count)
 {
     for (size_t i = 0; i < record->count; i++) {

@@ -26,11 +26,11 @@ enum avro_kind {
 
 enum avro_logical {
     AVRO_PLAIN,
-    AVRO_DECIMAL,   /* bytes, fixed */
-    AVRO_UUID,      /* fixed; a UUID in a string needs no conversion */
-    AVRO_DATE,      /* int */
-    AVRO_TIME,      /* int, long */
-    AVRO_TIMESTAMP, /* long */
+    AVRO_DECIMAL,   /* annotates bytes or fixed */
+    AVRO_UUID,      /* annotates fixed; a UUID in a string needs no conversion */
+    AVRO_DATE,      /* annotates int */
+    AVRO_TIME,      /* annotates int or long */
+    AVRO_TIMESTAMP, /* annotates long */
 };
 
 struct avro_type;
@@ -47,13 +47,13 @@ struct avro_field {
 struct avro_type {
     enum avro_kind kind;
     enum avro_logical logical;
-    int64_t unit;         /* times: units in a second */
-    int precision, scale; /* decimals */
-    size_t size;          /* fixed: bytes */
-    size_t count;         /* fields, branches, or 1 for items */
+    int64_t unit;         /* for times and timestamps: units per second */
+    int precision, scale; /* for decimals */
+    size_t size;          /* for fixed: the size in bytes */
+    size_t count;         /* number of fields or union branches; 1 for an array or a map */
     struct avro_field *fields;
-    struct bytes *symbols;   /* enum: `count` names */
-    struct bytes name;       /* record, enum, fixed: the full name */
+    struct bytes *symbols;   /* for an enum: its `count` symbols */
+    struct bytes name;       /* for a record, enum or fixed: the full name */
     struct tree_node node;   /* in struct avro_parser.names */
     struct avro_type *older; /* the record that was created before this one */
 };
@@ -64,7 +64,7 @@ struct avro_schema {
     struct avro_type *newest; /* the head of the list of records, linked by `older` */
 };
 
-/* Return the branch of a union that is null, or -1. */
+/* Return the index of a union's null branch, or -1 if the type has none. */
 static inline int avro_null_branch(const struct avro_type *type)
 {
     for (size_t i = 0; type->kind == AVRO_UNION && i < type->count; i++) {
@@ -84,9 +84,9 @@ static inline const struct avro_type *avro_record(const struct avro_schema *sche
     return type->kind == AVRO_RECORD ? type : NULL;
 }
 
-/* Encode a default value, which has another form than in records: bytes are a string of characters
- * up to U+00FF, times are numbers, and a union is its first branch. Returns 0, -EINVAL or
- * -ENOMEM. */
+/* Encode a default value from a schema and append it to `data`. Defaults differ from the JSON of
+ * records: bytes are a string of characters up to U+00FF, times are numbers, and a union's value
+ * belongs to its first branch. Returns 0, -EINVAL or -ENOMEM. */
 int avro_encode_default(
     const struct avro_type *type, const struct json_value *value, struct out *data) MUST_CHECK;
 

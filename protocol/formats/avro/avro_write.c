@@ -27,7 +27,7 @@ struct avro_writer {
 static int write_value(
     struct avro_writer *writer, const struct avro_type *type, const struct json_value *value);
 
-/* Turn the result of an output function into a status. */
+/* Return 0 if an append to the output succeeded (`ok`). Otherwise report and return the error. */
 static int written(struct avro_writer *writer, bool ok)
 {
     if (ok)
@@ -45,7 +45,7 @@ static int write_long(struct avro_writer *writer, int64_t value)
     return written(writer, at != NULL);
 }
 
-/* Write a length and the bytes after it. */
+/* Write `bytes` with a length prefix. */
 static int write_bytes(struct avro_writer *writer, struct bytes bytes)
 {
     int status = write_long(writer, (int64_t)bytes.len);
@@ -63,7 +63,7 @@ static int write_boolean(struct avro_writer *writer, const struct json_value *va
     return written(writer, output_byte(&writer->data, is_true));
 }
 
-/* Read a point in time as a count of units since 1970. */
+/* Convert an ISO 8601 string or a number of milliseconds to 1/`unit` seconds since 1970. */
 static int read_time(
     struct avro_writer *writer, const struct json_value *value, int64_t unit, int64_t *ret)
 {
@@ -145,8 +145,9 @@ static int write_decimal(
     return written(writer, at != NULL);
 }
 
-/* Convert the text of bytes: base64, or in a default one character for each byte. Returns false if
- * it is neither. `to` has room for the length of the text. */
+/* Decode the JSON string of a bytes value into `to`, which needs room for text.len bytes. The
+ * string is base64, except in a default, where each character is one byte. Returns false if it is
+ * invalid. */
 static bool read_binary(struct avro_writer *writer, struct bytes text, uint8_t *to, size_t *ret_len)
 {
     size_t len = 0;
@@ -164,7 +165,7 @@ static bool read_binary(struct avro_writer *writer, struct bytes text, uint8_t *
     return true;
 }
 
-/* Write bytes or a fixed. */
+/* Write a value of Avro's type bytes or fixed. */
 static int write_binary(
     struct avro_writer *writer, const struct avro_type *type, const struct json_value *value)
 {
@@ -177,7 +178,9 @@ static int write_binary(
     uint8_t *at = output_room(&writer->data, value->text.len + UUID_SIZE + VARLONG_SIZE_MAX);
     if (!at)
         return written(writer, false);
-    /* Decode behind room for the longest length prefix, then move the bytes. */
+    /*
+     * The length prefix is not known yet. Leave room for the longest one, and move the bytes later.
+     */
     uint8_t *bytes = at + VARLONG_SIZE_MAX;
     if (type->logical == AVRO_UUID && uuid_text_read(value->text, bytes))
         len = UUID_SIZE;
@@ -222,7 +225,7 @@ static int write_enum(
     return write_long(writer, index);
 }
 
-/* Return whether a record must have this field. */
+/* Return whether the field is required: it has no default and can't be null. */
 static bool is_needed(const struct avro_field *field)
 {
     return !field->default_data.data && field->type->kind != AVRO_NULL &&
@@ -240,7 +243,7 @@ struct bytes avro_missing(
     return bytes_of(NULL, 0);
 }
 
-/* Write a field that the JSON object does not have. */
+/* Write the default, or else null, for a field that the JSON object lacks. Fails if required. */
 static int write_missing(struct avro_writer *writer, const struct avro_field *field)
 {
     int null = avro_null_branch(field->type);
@@ -264,7 +267,6 @@ static int write_field(struct avro_writer *writer, const struct avro_field *fiel
     return status;
 }
 
-/* Return whether a record has this field. */
 static bool has_field(const struct avro_type *type, struct bytes name)
 {
     for (size_t i = 0; i < type->count; i++) {
@@ -331,7 +333,7 @@ static int write_blocks(
     return status ? status : write_long(writer, 0);
 }
 
-/* How well a value suits a branch of a union. */
+/* How well a JSON value matches a branch of a union, from worst to best. */
 enum suits { SUITS_NOT, SUITS_CONVERTED, SUITS, SUITS_EXACTLY };
 
 /* Return whether an object has all required fields of this record, and no unknown members. */
@@ -414,7 +416,7 @@ static enum suits suits(const struct avro_type *type, const struct json_value *v
     return SUITS_NOT;
 }
 
-/* Return the first branch that suits the value best, or -1. */
+/* Return the index of the union branch that best matches the value, the first on a tie; or -1. */
 static int64_t choose_branch(
     struct avro_writer *writer, const struct avro_type *type, const struct json_value *value)
 {
@@ -452,7 +454,7 @@ static int write_null(struct avro_writer *writer, const struct json_value *value
     return 0;
 }
 
-/* Write a value that contains others. */
+/* Write a record, array or map, within the limit for nesting. */
 static int write_nested(
     struct avro_writer *writer, const struct avro_type *type, const struct json_value *value)
 {

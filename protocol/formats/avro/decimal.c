@@ -9,7 +9,7 @@ enum {
     WORDS_MAX = DECIMAL_SIZE_MAX / 4,
     PIECE = 1000 * 1000 * 1000, /* a number is converted in pieces of nine digits */
     PIECE_DIGITS = 9,
-    TEXT_MAX = (DECIMAL_SIZE_MAX * 8 / 29 + 1) * PIECE_DIGITS, /* a piece has more than 29 bits */
+    TEXT_MAX = (DECIMAL_SIZE_MAX * 8 / 29 + 1) * PIECE_DIGITS, /* nine digits cover over 29 bits */
 };
 
 /* A number without its sign, in 32-bit words, the least significant one first. */
@@ -18,7 +18,7 @@ struct magnitude {
     size_t count; /* words up to the last one that is not zero */
 };
 
-/* Read a number in two's complement of at most DECIMAL_SIZE_MAX bytes. */
+/* Return the absolute value of a two's complement number of at most DECIMAL_SIZE_MAX bytes. */
 static struct magnitude read_bytes(struct bytes number, bool negative)
 {
     struct magnitude value = { .count = (number.len + 3) / 4 };
@@ -51,7 +51,7 @@ static uint32_t take_piece(struct magnitude *value)
     return (uint32_t)rest;
 }
 
-/* Write the digits without leading zeros; none for 0. Return where they begin in `text`. */
+/* Write the decimal digits at the end of `text`, and return the index of the first. 0 has none. */
 static size_t write_magnitude(struct magnitude *value, uint8_t text[TEXT_MAX])
 {
     size_t at = TEXT_MAX;
@@ -92,7 +92,7 @@ bool decimal_to_json(struct output *json, struct bytes number, int scale)
     return true;
 }
 
-/* Multiply by ten and add a digit. The result must fit into the words. */
+/* Set *value to *value * 10 + digit. The caller ensures that the result fits. */
 static void add_digit(struct magnitude *value, uint32_t digit)
 {
     uint64_t carry = digit;
@@ -105,7 +105,7 @@ static void add_digit(struct magnitude *value, uint32_t digit)
         value->words[value->count++] = (uint32_t)carry;
 }
 
-/* Read the digits of a number up to `scale` digits after the point. */
+/* Convert number * 10^scale to an integer. -ERANGE: it does not fit `precision` and `scale`. */
 static int read_digits(
     const struct json_number *number, int precision, int scale, struct magnitude *ret)
 {
@@ -146,8 +146,8 @@ int decimal_from_json(const struct json_value *value, int precision, int scale,
     int status = read_digits(&number, precision, scale, &digits);
     if (status)
         return status;
-    /* Write the bytes from the last to the first, with one more than the magnitude has, for the
-     * sign. Then leave out those that only repeat the sign. */
+    /* Write the two's complement from the last byte to the first, with one extra byte for the sign.
+     * Then drop the leading bytes that only repeat the sign. */
     uint32_t carry = number.negative;
     size_t size = digits.count * 4 + 1;
     for (size_t i = 0; i < size; i++) {

@@ -10,15 +10,15 @@
 
 enum {
     DECIMAL_DIGITS_MAX = 1000, /* larger precisions are not supported */
-    DECIMAL_SIZE_MAX = 420,    /* bytes; enough for so many digits */
+    DECIMAL_SIZE_MAX = 420,    /* bytes; enough for DECIMAL_DIGITS_MAX digits */
 };
 
-/* Append the number with exactly `scale` digits after the point. Returns false also if it has more
- * than DECIMAL_SIZE_MAX bytes. */
+/* Append the decimal as a JSON number with exactly `scale` digits after the point. Returns false if
+ * the output is full (output.h), or if `number` has more than DECIMAL_SIZE_MAX bytes. */
 bool decimal_to_json(struct output *json, struct bytes number, int scale);
-/* Convert a number, or a string with one, to the fewest bytes. Returns 0; -EINVAL if it is none;
- * -ERANGE if it has more than `precision` digits or, apart from zeros, more than `scale` digits
- * after the point. */
+/* Encode a JSON number, or a string that holds one, in as few bytes as possible. Returns -EINVAL if
+ * the value is not a number. Returns -ERANGE if it has more than `precision` digits, or more than
+ * `scale` digits after the point, not counting trailing zeros. */
 int decimal_from_json(const struct json_value *value, int precision, int scale,
     uint8_t to[DECIMAL_SIZE_MAX], size_t *ret_len) MUST_CHECK;
 

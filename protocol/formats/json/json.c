@@ -21,7 +21,9 @@ static size_t escape_len(const char *at, const char *end)
     return 6;
 }
 
-/* Return the closing quote of a string; if it is malformed, the wrong character or escape. */
+/*
+ * Scan a string and return its closing quote. If it is malformed, return the position of the fault.
+ */
 static inline const char *string_end(const char *at, const char *end, struct json_string *ret)
 {
     const char *from = at;
@@ -203,7 +205,7 @@ SCANNER const char *scan_name(const char *at, const char *end, struct json_scan 
     return json_space(at + 1, end);
 }
 
-/* Scan from the end of a value to the next one, and close the levels that end in between. */
+/* Scan from the end of a value to the next value, past commas, names and closing brackets. */
 SCANNER const char *scan_gap(
     const char *at, const char *end, struct json_scan *scan, const char *closing, size_t *depth)
 {
@@ -225,7 +227,7 @@ SCANNER const char *scan_gap(
 SCANNER const char *scan_value(
     const char *at, const char *end, size_t depth_max, struct json_scan *scan)
 {
-    char closing[JSON_DEPTH_CEILING]; /* the bracket that ends each open level */
+    char closing[JSON_DEPTH_CEILING]; /* the closing bracket of each open array or object */
     size_t depth = 0;
     do {
         if (at >= end)

@@ -9,8 +9,8 @@
 
 enum {
     EXPONENT_MAX = 1000 * 1000 * 1000, /* larger exponents are clamped */
-    EXACT_DIGITS_MAX = 18,             /* numbers with so many digits fit a uint64_t */
-    EXACT_POWER_MAX = 22,              /* 10^22 is the largest power of ten that a double has */
+    EXACT_DIGITS_MAX = 18,             /* numbers of up to this many digits fit a uint64_t */
+    EXACT_POWER_MAX = 22, /* 10^22 is the largest power of ten that is exact in a double */
 };
 
 static bool is_digit(const uint8_t *at, const uint8_t *end)
@@ -134,7 +134,8 @@ int json_to_int(const struct json_value *value, int64_t *ret)
     return 0;
 }
 
-/* Convert a number with few digits and a small exponent exactly, by one rounded operation. */
+/* Convert a number with few digits and a small exponent. This needs only one multiplication or
+ * division, so the result is correctly rounded. Returns false for other numbers. */
 static bool convert_short(const struct json_number *number, double *ret)
 {
     static const double powers[EXACT_POWER_MAX + 1] = { 1e0, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8,

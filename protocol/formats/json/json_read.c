@@ -11,8 +11,8 @@ struct json_reader {
     struct json_scan scan;
     struct json_values into;
     size_t strings_len, strings_size;
-    /* The index of the innermost open array or object. Until that is closed, its `size` holds the
-     * index of the one around it. */
+    /* Index of the innermost open array or object. While a container is open, its `size` member
+     * holds the index of the enclosing container. */
     uint32_t open;
     bool no_memory;
 };
@@ -44,7 +44,7 @@ static bool add_value(struct json_reader *reader, enum json_kind kind, struct by
 static bool add_escaped(struct json_reader *reader, struct bytes raw)
 {
     struct json_values *into = &reader->into;
-    if (!into->strings) /* no string is longer without its escapes */
+    if (!into->strings) /* enough for all strings: unescaping never makes them longer */
         into->strings = mem_try_alloc(reader->strings_size);
     if ((reader->no_memory = !into->strings))
         return false;

@@ -25,12 +25,12 @@ enum json_kind {
     JSON_IS_OBJECT,
 };
 
-enum { JSON_VALUES_MAX = 4 << 20 }; /* values in a text */
+enum { JSON_VALUES_MAX = 4 << 20 }; /* maximum number of values in one text */
 
 struct json_value {
     enum json_kind kind;
-    uint32_t size;     /* values from this one to the end of its contents, including itself */
-    struct bytes text; /* of a string: without escapes; of others: as in the JSON text */
+    uint32_t size;     /* number of array entries for this value and all its contents */
+    struct bytes text; /* a string's unescaped content; otherwise the source text */
 };
 
 struct json_values {
@@ -39,8 +39,8 @@ struct json_values {
     uint8_t *strings; /* unescaped copies of the strings with escapes */
 };
 
-/* Read a text. The values borrow from it. Free them with json_values_done. Returns 0; -EBADMSG if
- * the text is no valid JSON, is not UTF-8 or exceeds a limit; -ENOMEM. */
+/* Parse a JSON text. The values point into `text`. Free them with json_values_done. Returns 0,
+ * -ENOMEM, or -EBADMSG if the text is not valid JSON, is not UTF-8 or exceeds a limit. */
 int json_values_read(struct bytes text, struct json_values *ret) MUST_CHECK;
 void json_values_done(struct json_values *values);
 
@@ -49,8 +49,8 @@ static inline const struct json_value *json_after(const struct json_value *value
 {
     return value + value->size;
 }
-/* Visit the items of an array, or the names of the members of an object (the value of a member is
- * at name + 1). */
+/* json_each_item loops over the items of an array. json_each_member loops over the member names of
+ * an object; the value of each member is at name + 1. */
 #define json_each_item(item, array)                                                                \
     for (const struct json_value *item = (array) + 1; item < json_after(array);                    \
          item = json_after(item))
@@ -58,21 +58,20 @@ static inline const struct json_value *json_after(const struct json_value *value
     for (const struct json_value *name = (object) + 1; name < json_after(object);                  \
          name = json_after(name + 1))
 
-/* Return the value of a member, or NULL if there is none or `object` is NULL or no object. */
+/* Return the value of a member, or NULL if there is none. `object` may be NULL or no object. */
 const struct json_value *json_member(const struct json_value *object, const char *name);
-/* Return the value of a member, or NULL. Start the search at *from, a member or the end of the
- * object, and set it to the member after the result. So names that are searched in their order are
- * found at once. Begin with object + 1. */
+/* Like json_member, but start the search at *from, and move *from past the member that is found. So
+ * lookups in the order of the text succeed at once. Initialize *from to object + 1. */
 const struct json_value *json_member_from(
     const struct json_value *object, struct bytes name, const struct json_value **from);
-/* Return the text of a member that is a string, or null. */
+/* Return the text of a string member. Returns null if the member is missing or is no string. */
 struct bytes json_member_text(const struct json_value *object, const char *name);
 /* Return the value of a member that is an integer from 0 to 2^31 - 1, or `otherwise`. */
 int64_t json_member_count(const struct json_value *object, const char *name, int64_t otherwise);
 
-/* Convert a number, or a string that contains one. Return 0; -EINVAL if it is neither; -ERANGE if
- * it has a fraction (json_to_int, json_to_uint) or is too large. The strings that json_add_double
- * writes are numbers for json_to_double and json_to_float. */
+/* Convert a JSON number, or a string that contains one. Returns -EINVAL for any other value, and
+ * -ERANGE if the number is too large. The integer functions also return -ERANGE for a fraction.
+ * json_to_double and json_to_float also accept the strings "NaN", "Infinity" and "-Infinity". */
 int json_to_int(const struct json_value *value, int64_t *ret) MUST_CHECK;
 int json_to_uint(const struct json_value *value, uint64_t *ret) MUST_CHECK;
 int json_to_double(const struct json_value *value, double *ret) MUST_CHECK;
@@ -84,7 +83,7 @@ struct json_number {
     struct bytes digits; /* may contain one point */
     int64_t exponent;    /* applies to the digits without the point */
 };
-/* Split the text of a number. Returns false if it is none. */
+/* Split the text of a number into sign, digits and exponent. Returns false if it is no number. */
 bool json_number_split(struct bytes text, struct json_number *ret);
 
 #endif

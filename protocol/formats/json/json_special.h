@@ -7,8 +7,8 @@
 #include <emmintrin.h>
 #endif
 
-/* Find the first quote, backslash or control character. Sets bits in `high` if a byte before it is
- * not ASCII. */
+/* Return the position of the first quote, backslash or control character, or `end`. Makes *high
+ * nonzero if a byte before that position is not ASCII. */
 static inline const char *json_special(const char *at, const char *end, unsigned *high)
 {
 #ifdef __SSE2__

@@ -170,7 +170,7 @@ bool json_add_string(struct output *json, struct bytes text)
         return false;
     if (size > text.len + 2 || !text.len) {
         json_write_string(json->out, text);
-    } else { /* most strings have no escapes: do not scan them twice */
+    } else { /* the common case: there is nothing to escape, so just copy */
         to[0] = to[size - 1] = '"';
         memcpy(to + 1, text.data, text.len);
         json->out->len += size;

@@ -11,23 +11,23 @@
 
 /* Append a string with quotes and escapes. */
 void json_write_string(struct out *out, struct bytes text);
-/* Do the same, but use short escapes such as \n only for the control characters in `shortened`, and
- * \u00XX for the others. */
+/* Like json_write_string, but use short escapes such as \n only for the control characters that are
+ * listed in `shortened`. All other control characters become \u00XX. */
 void json_write_quoted(struct out *out, struct bytes text, const char *shortened);
 void json_write_int(struct out *out, int64_t value);
-/* Append the shortest number that reads back as the same. NaN and infinities become null. */
+/* Append the shortest text that parses back to `value`. NaN and infinities become null. */
 void json_write_double(struct out *out, double value);
-/* Append a valid value without the space between its parts. */
+/* Append the JSON text `value` without white space between its tokens. It must be valid JSON. */
 void json_write_compact(struct out *out, struct bytes value);
 
 bool json_add_bool(struct output *json, bool value);
 bool json_add_int(struct output *json, int64_t value);
 bool json_add_uint(struct output *json, uint64_t value);
-/* Append the shortest text that reads back as the same number; for a number that JSON does not
- * have, one of the strings "NaN", "Infinity" and "-Infinity". */
+/* Append the shortest text that parses back to `value`. JSON has no numbers for NaN and infinities,
+ * so they become the strings "NaN", "Infinity" and "-Infinity". */
 bool json_add_double(struct output *json, double value);
 bool json_add_float(struct output *json, float value);
-/* Append a string. Returns false also if `text` is not valid UTF-8. */
+/* Append a string. Returns false if the output is full or `text` is not valid UTF-8. */
 bool json_add_string(struct output *json, struct bytes text);
 /* Append bytes as a string in base64. */
 bool json_add_base64(struct output *json, struct bytes bytes);
@@ -38,8 +38,8 @@ static inline bool json_add_null(struct output *json)
     return output_bytes(json, bytes_of("null", 4));
 }
 
-/* End an array or an object after whose items commas were written: replace the last comma by `c`,
- * or append `c` if there is no item. */
+/* Close an array or object with the bracket `c`. Callers write a comma after every item, so the
+ * bracket replaces the last comma, if there is one. */
 static inline bool json_close(struct output *json, char c)
 {
     struct out *out = json->out;

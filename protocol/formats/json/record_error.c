@@ -19,7 +19,7 @@ static PRINTF_LIKE(3, 4) void append(
     *len += more > 0 ? (size_t)more : 0;
 }
 
-/* Return the length of a text that is cut to at most `max` bytes, not inside of a character. */
+/* Return how many bytes of `text` fit into `max` without splitting a UTF-8 character. */
 static int cut(struct bytes text, size_t max)
 {
     size_t len = text.len < max ? text.len : max;
@@ -28,7 +28,7 @@ static int cut(struct bytes text, size_t max)
     return (int)len;
 }
 
-/* Begin the message with the path of the field. Returns its length. */
+/* Start the error message with the path of the field. Returns the length written. */
 static size_t begin(const struct record_error *error)
 {
     const struct record_path *levels[SHOWN_LEVELS_MAX];

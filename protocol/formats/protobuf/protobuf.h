@@ -15,9 +15,9 @@
  * | google.protobuf.Int32Value and the other wrappers | the value or null | its type |
  * | google.protobuf.Struct, Value, ListValue | the JSON that it means | VARCHAR |
  *
- * The members have the names of the fields as they are in the schema. A field that is not set is
- * null if that differs from its default value, otherwise it has that value. Fields that the
- * schema does not have are skipped.
+ * The members have the names of the fields as they are in the schema. A field that is not set
+ * becomes its default value, or null if the schema distinguishes "not set" from the default. Fields
+ * that the schema does not have are skipped.
  *
  * When JSON is converted, a member that is null or missing is not set. Numbers may also be strings
  * and the other way round, and a time a number of milliseconds since 1970.
@@ -32,36 +32,42 @@
 struct protobuf_schema;
 struct protobuf_message; /* belongs to its schema */
 
-/* A file that others can import. */
+/* A .proto file that a schema can import. */
 struct protobuf_file {
     struct bytes name; /* as in the import statement: "shop/address.proto" */
     struct bytes text;
 };
 
-/* Read a schema. `imports` are the files that it imports, in any order; the usual files of Google
- * and Confluent are built in. Returns 0; -EINVAL with a message in `error`; -ENOMEM. */
+/*
+ * Parse a schema. `imports` are the files that the schema imports, in any order. The common files
+ * of Google and Confluent are built in. Returns 0, -ENOMEM, or -EINVAL with a message in `error`.
+ */
 int protobuf_schema_parse(struct bytes text, const struct protobuf_file *imports,
     size_t import_count, struct protobuf_schema **ret, char *error, size_t error_size) MUST_CHECK;
-/* Accepts NULL. */
+/* Free a schema. Accepts NULL. */
 void protobuf_schema_free(struct protobuf_schema *schema);
 
-/* Return a message by its name, with or without the package; the first one of the file for NULL.
- * Returns NULL if there is none. */
+/* Return the message type with this name, or NULL if there is none. The name may include the
+ * package. If `name` is NULL, return the first message type of the file. */
 const struct protobuf_message *protobuf_message_by_name(
     const struct protobuf_schema *schema, const char *name);
-/* Return a message by its path of indexes: the first is among the messages of the file, each
- * further one among the nested messages. Returns NULL if there is none. */
+/*
+ * Return the message type at a path of indexes, or NULL if there is none. The first index selects a
+ * top-level message of the file. Each further index selects a message nested in the previous one.
+ */
 const struct protobuf_message *protobuf_message_by_indexes(
     const struct protobuf_schema *schema, const int32_t *indexes, size_t count);
-/* Write the path of indexes of a message, at most FORMATS_DEPTH_MAX. Return their number. */
+/* Store the message's path for protobuf_message_by_indexes in `indexes`, and return its length. The
+ * path has at most FORMATS_DEPTH_MAX elements. */
 size_t protobuf_message_indexes(const struct protobuf_message *message, int32_t *indexes);
 
-/* Append a message as JSON. Returns 0; -EBADMSG if the data does not fit the schema or exceeds a
- * limit (output.h); -ENOMEM. After an error `json` has its old length. */
+/* Convert the binary message `data` to JSON and append it to `json`. Returns 0, -ENOMEM, or
+ * -EBADMSG if the data does not fit the schema or exceeds a limit (output.h). After an error `json`
+ * has its old length. */
 int protobuf_to_json(
     const struct protobuf_message *message, struct bytes data, struct out *json) MUST_CHECK;
-/* Append a message in binary. Returns 0; -EINVAL with a message in `error` that names the field;
- * -ENOMEM. After an error `data` has its old length. */
+/* Convert `json` to a binary message and append it to `data`. Returns 0, -ENOMEM, or -EINVAL with a
+ * text in `error` that names the field. After an error `data` has its old length. */
 int protobuf_from_json(const struct protobuf_message *message, struct bytes json, struct out *data,
     char *error, size_t error_size) MUST_CHECK;
 

@@ -37,7 +37,7 @@ static const struct {
     { "google/protobuf/empty.proto", PROTOBUF("message Empty {}") },
     { "google/protobuf/field_mask.proto",
         PROTOBUF("message FieldMask { repeated string paths = 1; }") },
-    { "google/protobuf/descriptor.proto", "" }, /* only for options, which are skipped */
+    { "google/protobuf/descriptor.proto", "" }, /* it defines only options, which are skipped */
     { "google/type/date.proto",
         TYPE("message Date { int32 year = 1; int32 month = 2; int32 day = 3; }") },
     { "google/type/timeofday.proto", TYPE("message TimeOfDay { int32 hours = 1; int32 minutes = 2; "
@@ -63,7 +63,7 @@ static const struct {
     { "google/type/decimal.proto", TYPE("message Decimal { string value = 1; }") },
     { "google/type/fraction.proto",
         TYPE("message Fraction { int64 numerator = 1; int64 denominator = 2; }") },
-    { "confluent/meta.proto", "" }, /* only for options */
+    { "confluent/meta.proto", "" }, /* empty: it defines only options */
     { "confluent/type/decimal.proto", DECIMAL },
     { "confluent/types/decimal.proto", "import \"confluent/type/decimal.proto\";" },
 };

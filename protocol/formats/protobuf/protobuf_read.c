@@ -2,17 +2,17 @@
  * Converts Protobuf's binary encoding to JSON. See protobuf.h.
  *
  * The fields of a message can come in any order, and each can occur several times. So a message is
- * read twice. The first pass marks the occurrences of its fields, and the second one writes them in
- * the order of the schema:
+ * read twice. The first pass notes where each field occurs, in an array of struct mark. The second
+ * pass writes the fields in the order of the schema:
  *
  *     marks:   | field 0 | field 1 | oneof 1 | occurrence | occurrence | ...
  *                first,last  of each field     at,next
  *
- * The marks of a message are removed after it. As an embedded message is skipped at once in the
- * first pass, the time is linear in the data on each level. For usual messages there is room in
- * struct protobuf_reader, so that nothing is allocated.
+ * The marks of a message are removed once it is written. The first pass skips embedded messages
+ * without reading them, so each level takes linear time. struct protobuf_reader has room for the
+ * marks of typical messages, so they need no allocation.
  *
- * A message that is given in several parts means the same as one with all parts together.
+ * If an embedded message occurs several times, its parts are merged into one message.
  */
 #include <errno.h>
 
@@ -23,9 +23,10 @@
 
 enum { FIRST_MARKS = 512 };
 
-/* A mark has one of three meanings. For a field: its first and its last occurrence in the data. For
- * a oneof: the slot + 1 of the field that is set. For an occurrence: the offset of its tag in the
- * data, and the next occurrence of the same field. */
+/* A mark is a note of the first pass. Its members have one of three meanings:
+ * - For a field, `at` and `next` are the marks of its first and last occurrence.
+ * - For a oneof, `at` is 1 + the slot of the field that is set.
+ * - For an occurrence, `at` is the offset of its tag, and `next` is the field's next occurrence. */
 struct mark {
     uint32_t at, next;
 };
@@ -34,7 +35,7 @@ struct protobuf_reader {
     const uint8_t *data;
     size_t len;
     struct output json;
-    struct mark *marks; /* the first one is not used: 0 means none */
+    struct mark *marks; /* marks[0] is unused, so that index 0 can mean none */
     uint32_t count, capacity;
     int depth;
     struct mark first_marks[FIRST_MARKS];
@@ -113,7 +114,7 @@ static bool skip_simple(const uint8_t **at, const uint8_t *end, enum protobuf_wi
     return false;
 }
 
-/* Skip the rest of a group. It has no length but ends with a tag of its own number. */
+/* Skip the rest of a group. A group has no length; it ends at an end tag with its field number. */
 static bool skip_group(const uint8_t **at, const uint8_t *end, uint32_t number)
 {
     uint32_t groups[FORMATS_DEPTH_MAX] = { number };
@@ -136,8 +137,8 @@ static bool skip_group(const uint8_t **at, const uint8_t *end, uint32_t number)
     return true;
 }
 
-/* Return the field with this number, or NULL. Fields usually come in order, so look first at the
- * last one and the one after it. */
+/* Return the field with this number, or NULL. Fields usually come in order, so first try the field
+ * that the previous call found (*last) and the one after it. */
 static const struct protobuf_field *find_field(
     const struct protobuf_message *message, uint32_t number, uint32_t *last)
 {
@@ -161,7 +162,7 @@ static const struct protobuf_field *find_field(
     return message->by_number[low];
 }
 
-/* Record an occurrence of a field. `slots` are the marks of the message. */
+/* Record that a field occurs at offset `at`. `slots` is the index of the message's first mark. */
 static bool mark_field(struct protobuf_reader *reader, const struct protobuf_message *message,
     uint32_t slots, const struct protobuf_field *field, uint32_t at)
 {
@@ -185,7 +186,7 @@ static bool mark_field(struct protobuf_reader *reader, const struct protobuf_mes
     return true;
 }
 
-/* Mark the fields of a message, or of a part of one. */
+/* Run the first pass over [at, end): record where each known field of the message occurs. */
 static bool mark_fields(struct protobuf_reader *reader, const struct protobuf_message *message,
     uint32_t slots, const uint8_t *at, const uint8_t *end)
 {
@@ -199,8 +200,8 @@ static bool mark_fields(struct protobuf_reader *reader, const struct protobuf_me
         const struct protobuf_field *field = find_field(message, number, &last);
         if (!field)
             continue;
-        /* Numbers of a list may be packed together, whatever the schema says. A value of another
-         * type is like an unknown field. */
+        /* A repeated number field may be packed, whatever the schema says. A value with any other
+         * wrong wire type is skipped like an unknown field. */
         bool fits =
             wire == protobuf_wire_of(field->kind) || (field->repeated && wire == WIRE_BYTES);
         if (fits && !mark_field(reader, message, slots, field, from))
@@ -220,7 +221,7 @@ static bool write_enum(struct output *json, const struct protobuf_enum *enumerat
     return output_byte(json, '"') && json_add_int(json, number) && output_byte(json, '"');
 }
 
-/* Write a number from its bits as they are stored. */
+/* Write a numeric field as JSON, given its raw bits from the wire. */
 static bool write_bits(struct output *json, const struct protobuf_field *field, uint64_t bits)
 {
     uint32_t half = (uint32_t)bits;
@@ -250,7 +251,7 @@ static bool write_bits(struct output *json, const struct protobuf_field *field, 
     return false;
 }
 
-/* Write a number and move *at past it. */
+/* Convert the encoded number at *at to JSON, and move *at past it. */
 static bool write_number(
     struct output *json, const struct protobuf_field *field, const uint8_t **at, const uint8_t *end)
 {
@@ -266,8 +267,8 @@ static bool write_number(
     return write_bits(json, field, bits);
 }
 
-/* Return the value of an occurrence, without a length prefix, and its wire type. The first pass has
- * checked it. */
+/* Return the bytes of a field occurrence, without its tag and length prefix, and set *ret_wire.
+ * This can't fail, because the first pass has checked the bytes. */
 static struct bytes value_at(
     const struct protobuf_reader *reader, uint32_t occurrence, enum protobuf_wire *ret_wire)
 {
@@ -384,7 +385,7 @@ static bool write_entry(
     return write_field(reader, message, slots, value);
 }
 
-/* Write a message whose fields are marked. */
+/* Run the second pass: write a message as JSON after mark_fields has located its fields. */
 static bool write_marked(
     struct protobuf_reader *reader, const struct protobuf_message *message, uint32_t slots)
 {
@@ -409,8 +410,8 @@ static bool write_marked(
     return json_close(&reader->json, '}');
 }
 
-/* Write an occurrence of a message, merged with the later ones if `all_parts`. The occurrence 0 is
- * an empty message. */
+/* Write an embedded message as JSON. With `all_parts`, merge the later occurrences of the same
+ * field into it. If `occurrence` is 0, write an empty message. */
 static bool write_message(struct protobuf_reader *reader, const struct protobuf_message *message,
     uint32_t occurrence, bool all_parts)
 {
@@ -432,7 +433,7 @@ int protobuf_to_json(const struct protobuf_message *message, struct bytes data, 
 {
     struct protobuf_reader reader;
     size_t len = json->len;
-    /* Leave first_marks as they are: add_marks clears what it returns. */
+    /* Do not zero reader.first_marks: add_marks clears each mark before its use. */
     reader.data = data.data;
     reader.len = data.len;
     reader.json = output_to(json);

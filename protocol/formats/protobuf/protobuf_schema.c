@@ -18,12 +18,12 @@ enum {
     NUMBER_MAX = (1 << 29) - 1, /* the highest field number */
 };
 
-/* A message or a file, while its statements are read. */
+/* The message or file whose statements are being parsed. */
 struct block {
     struct protobuf_message *message; /* NULL: a file */
     struct protobuf_field **next_field;
     struct protobuf_message *
-        *next_message; /* NULL: the messages of an imported file have no list */
+        *next_message; /* NULL in an imported file, whose messages are not listed */
     int32_t messages;
 };
 
@@ -117,7 +117,7 @@ static int parse_enum(struct protobuf_parser *parser, const struct protobuf_mess
     return status;
 }
 
-/* Read a value in the options of a field. */
+/* Parse one option of a field. Only `packed` and `default` have an effect. */
 static int parse_option(struct protobuf_parser *parser, struct protobuf_field *field)
 {
     bool packed = protobuf_is(parser, "packed"), is_default = protobuf_is(parser, "default");
@@ -142,13 +142,13 @@ static int parse_option(struct protobuf_parser *parser, struct protobuf_field *f
     return status;
 }
 
-/* Copy a field's name, also as the JSON text that begins a member. */
+/* Set field->name to a copy of the name, and field->key to its JSON form, "name":. */
 static int set_name(struct protobuf_parser *parser, struct protobuf_field *field, struct bytes name)
 {
     char *key = arena_alloc(&parser->schema->arena, name.len + 3);
     if (!key)
         return -ENOMEM;
-    /* A name has only letters, digits and underscores. */
+    /* No escaping is needed: a name has only letters, digits and underscores. */
     key[0] = '"';
     memcpy(key + 1, name.data, name.len);
     memcpy(key + 1 + name.len, "\":", 2);
@@ -206,7 +206,7 @@ static struct protobuf_message *create_entry(struct protobuf_parser *parser,
     struct protobuf_message *entry = arena_alloc(&parser->schema->arena, sizeof(*entry));
     if (!symbol || !entry)
         return NULL;
-    entry->name = scope->name; /* the scope for looking up its types */
+    entry->name = scope->name; /* resolve the key and value types in the outer message */
     struct protobuf_field **next = &entry->fields;
     for (uint32_t i = 0; i < 2; i++) {
         struct protobuf_field *field = create_field(parser, types[i]);
@@ -219,7 +219,7 @@ static struct protobuf_message *create_entry(struct protobuf_parser *parser,
     }
     entry->field_count = 2;
     entry->form = FORM_ENTRY;
-    symbol->message = entry; /* has no name, but must be linked */
+    symbol->message = entry; /* a nameless symbol, so that protobuf_link visits the entry */
     symbol->older = parser->schema->newest;
     parser->schema->newest = symbol;
     return entry;
@@ -357,7 +357,8 @@ static int parse_message(struct protobuf_parser *parser, struct block *outer)
     return status ? status : protobuf_next(parser);
 }
 
-/* Read an imported file, unless it is built in or was read before. */
+/* Parse an import statement and the file that it names. Built-in files take precedence over
+ * `imports`. A file that was parsed before is skipped. */
 static int parse_import(struct protobuf_parser *parser)
 {
     struct bytes name = { 0 }, text;
@@ -430,7 +431,7 @@ static int parse_file_statement(struct protobuf_parser *parser, struct block *bl
     return status ? status : protobuf_expect(parser, ";");
 }
 
-/* Return whether a file was read before, and remember it. */
+/* Set *ret to whether the file was parsed before, and add it to the list of parsed files. */
 static int file_seen(struct protobuf_parser *parser, struct bytes name, bool *ret)
 {
     for (const struct protobuf_seen *seen = parser->seen; seen; seen = seen->older) {

@@ -37,13 +37,13 @@ enum protobuf_wire {
     WIRE_32_BITS = 5,
 };
 
-/* Messages that have a JSON form of their own. */
+/* How a message type is written in JSON. Some well-known types are not written as objects. */
 enum protobuf_form {
     FORM_OBJECT,
     FORM_TIMESTAMP,
-    FORM_BARE,  /* the value of its only field: wrappers, Struct, ListValue */
+    FORM_BARE,  /* just the value of its only field: wrappers, Struct, ListValue */
     FORM_VALUE, /* google.protobuf.Value: the field that is set, or null */
-    FORM_ENTRY, /* the entry of a map: a member */
+    FORM_ENTRY, /* a map entry, written as one member of an object */
 };
 
 struct protobuf_enum {
@@ -51,7 +51,7 @@ struct protobuf_enum {
     struct protobuf_enum_value {
         struct bytes name;
         int32_t number;
-    } * values;   /* in their order; the first one is the default */
+    } * values;   /* in the order of the schema; the first one is the default */
     bool is_null; /* google.protobuf.NullValue: null in JSON */
 };
 
@@ -61,10 +61,10 @@ struct protobuf_field {
     uint32_t number;
     enum protobuf_kind kind;
     bool repeated, is_map, packed, required;
-    bool implicit;                          /* unset equals 0, false or "" */
-    uint32_t oneof;                         /* counted from 1; 0: none */
-    uint32_t slot;                          /* its index in the order of the schema */
-    const struct protobuf_message *message; /* PROTOBUF_MESSAGE; of a map: its entries */
+    bool implicit;                          /* not being set is the same as 0, false or "" */
+    uint32_t oneof;                         /* number of the enclosing oneof, from 1; 0: none */
+    uint32_t slot;                          /* index of the field in its message, in schema order */
+    const struct protobuf_message *message; /* the message type, or a map's entry type */
     const struct protobuf_enum *enumeration;
     struct bytes absent;    /* JSON for a field that is not set */
     struct bytes type_name; /* only while the schema is read */
@@ -73,15 +73,15 @@ struct protobuf_field {
 };
 
 struct protobuf_message {
-    struct bytes name; /* with the package and the messages around it */
+    struct bytes name; /* full name, with package and outer messages */
     enum protobuf_form form;
     uint32_t field_count, oneof_count;
     struct protobuf_field *fields;     /* a list, in the order of the schema */
-    struct protobuf_field **by_number; /* sorted */
-    struct protobuf_message *parent;   /* NULL for a message of a file */
-    struct protobuf_message *inner;    /* the messages inside, a list by `next` */
+    struct protobuf_field **by_number; /* the fields, sorted by field number */
+    struct protobuf_message *parent;   /* NULL for a top-level message */
+    struct protobuf_message *inner;    /* nested messages, linked by `next` */
     struct protobuf_message *next;
-    int32_t index; /* among its siblings */
+    int32_t index; /* position among the messages of its parent */
     bool builtin;  /* defined in a built-in file */
 };
 
@@ -91,7 +91,7 @@ struct protobuf_symbol {
     struct bytes name;
     struct protobuf_message *message; /* NULL for an enum */
     struct protobuf_enum *enumeration;
-    struct protobuf_symbol *older; /* the one that was created before */
+    struct protobuf_symbol *older; /* the previously created symbol */
 };
 
 struct protobuf_schema {
@@ -125,33 +125,33 @@ struct protobuf_parser {
             TOKEN_STRING,
             TOKEN_CHAR
         } kind;
-        struct bytes text; /* of a string: without quotes, with its escapes */
-    } token;               /* the next one */
+        struct bytes text; /* for a string: without quotes, but still escaped */
+    } token;               /* the next token to parse */
 };
 
-/* protobuf_tokens.c: the words of a file. */
+/* protobuf_tokens.c: splits a file into tokens. */
 
-/* Write a message with the file and line. Returns -EINVAL. */
+/* Write an error message with the file name and line to parser->error. Returns -EINVAL. */
 int protobuf_failed(struct protobuf_parser *parser, const char *format, ...) PRINTF_LIKE(2, 3);
 /* Read the next token into parser->token. */
 int protobuf_next(struct protobuf_parser *parser) MUST_CHECK;
 /* Return whether the next token is this name or character. */
 bool protobuf_is(const struct protobuf_parser *parser, const char *text);
-/* Read past the next token, which must be this name or character. */
+/* Consume the next token if it is this name or character. Otherwise report an error. */
 int protobuf_expect(struct protobuf_parser *parser, const char *text) MUST_CHECK;
-/* Read a name, a string or a number; `what` is for the message if there is another token. */
+/* Consume a token of this kind and return its text. `what` names it in the error message. */
 int protobuf_take(struct protobuf_parser *parser, enum protobuf_token_kind kind, const char *what,
     struct bytes *ret) MUST_CHECK;
 int protobuf_take_number(struct protobuf_parser *parser, int64_t *ret) MUST_CHECK;
-/* Read past a statement that does not matter: to its semicolon, or to the end of its block. */
+/* Skip a statement, up to its semicolon or the end of its block. */
 int protobuf_skip_statement(struct protobuf_parser *parser) MUST_CHECK;
-/* Copy the value of a string without its escapes to `to`, which has room for the text. Return its
- * length. */
+/* Decode the escapes of a string literal into `to`, which needs room for text.len bytes. Return the
+ * decoded length. */
 size_t protobuf_unescape(struct bytes text, uint8_t *to);
 
 /* protobuf_types.c: completes a schema after all its files are read. */
 
-/* Find the types of all fields, and complete the messages. */
+/* Resolve the type names of all fields, and complete the message types. */
 int protobuf_link(struct protobuf_parser *parser) MUST_CHECK;
 /* Return the text of a built-in file, or null. */
 struct bytes protobuf_builtin(struct bytes name);

@@ -171,7 +171,7 @@ int protobuf_skip_statement(struct protobuf_parser *parser)
             return unexpected(parser, "';'");
         depth += open - close;
         int status = protobuf_next(parser);
-        /* The block of an option is followed by a semicolon, which is an empty statement then. */
+        /* If a semicolon follows an option's block, it is later skipped as an empty statement. */
         if (status || end || (close && !depth))
             return status;
     }

@@ -26,13 +26,13 @@ static int find_scalar(struct bytes name)
         "bytes" };
     for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
         if (bytes_equal_text(name, names[i]))
-            return (int)i; /* enum protobuf_kind begins in this order */
+            return (int)i; /* `names` is in the order of enum protobuf_kind */
     }
     return -1;
 }
 
-/* Find a type by the name in a field of `scope`: first inside of the message, then in each message
- * around it and in each part of the package. */
+/* Resolve a type name that is used in the message `scope`. Search that message first, then each
+ * enclosing message, then each enclosing level of the package. */
 static struct protobuf_symbol *find_symbol(
     const struct protobuf_schema *schema, struct bytes scope, struct bytes name)
 {
@@ -80,7 +80,7 @@ static int link_type(struct protobuf_parser *parser, const struct protobuf_messa
     return 0;
 }
 
-/* Write the default of a number as JSON. */
+/* Write the default value of a numeric field as JSON. */
 static bool write_number(struct output *json, enum protobuf_kind kind, struct bytes text)
 {
     char copy[64], *end;
@@ -130,7 +130,7 @@ static bool write_default(struct output *json, const struct protobuf_field *fiel
     return ok;
 }
 
-/* Set the JSON for a field that is not set. */
+/* Compute field->absent, the JSON text that is written if a message lacks the field. */
 static int link_absent(struct protobuf_parser *parser, struct protobuf_field *field)
 {
     struct out text = { 0 };

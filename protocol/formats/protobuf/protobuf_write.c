@@ -2,7 +2,8 @@
  * Converts JSON to Protobuf's binary encoding. See protobuf.h.
  *
  * Fields are written in the order of the schema. The length of an embedded message is known only
- * after it, so one byte is left free for it, and the message is moved if it needs more.
+ * after the message is written. So one byte is reserved for the length, and the message is moved if
+ * the length needs more bytes.
  */
 #include <errno.h>
 
@@ -21,7 +22,7 @@ struct protobuf_writer {
 static int write_message(struct protobuf_writer *writer, const struct protobuf_message *message,
     const struct json_value *value);
 
-/* Turn the result of an output function into a status. */
+/* Return 0 if an append to the output succeeded (`ok`). Otherwise report and return the error. */
 static int written(struct protobuf_writer *writer, bool ok)
 {
     if (ok)
@@ -69,7 +70,7 @@ static int end_length(struct protobuf_writer *writer, size_t from)
     return 0;
 }
 
-/* Convert an integer of a field to the 64 bits that are written. */
+/* Convert a JSON value to the wire bits of an integer field. */
 static int read_integer(struct protobuf_writer *writer, const struct protobuf_field *field,
     const struct json_value *value, uint64_t *ret)
 {
@@ -114,7 +115,7 @@ static int read_enum(struct protobuf_writer *writer, const struct protobuf_enum 
     return 0;
 }
 
-/* Convert a value that is neither a number with a fraction, bytes nor a message. */
+/* Convert a JSON value to the wire bits of an integer, bool or enum field. */
 static int read_bits(struct protobuf_writer *writer, const struct protobuf_field *field,
     const struct json_value *value, uint64_t *ret)
 {
@@ -161,7 +162,7 @@ static int write_number(struct protobuf_writer *writer, const struct protobuf_fi
     enum protobuf_wire wire = protobuf_wire_of(field->kind);
     if (wire == WIRE_VARINT)
         return write_varint(writer, bits);
-    /* On a little-endian machine the lower half comes first. */
+    /* On a little-endian machine, the first four bytes of `bits` are its low 32 bits. */
     return written(
         writer, output_bytes(&writer->data, bytes_of(&bits, wire == WIRE_64_BITS ? 8 : 4)));
 }
@@ -182,7 +183,9 @@ static int write_bytes(struct protobuf_writer *writer, const struct protobuf_fie
     uint8_t *at = output_room(&writer->data, value->text.len + VARLONG_SIZE_MAX);
     if (!at)
         return written(writer, false);
-    /* Decode behind room for the longest length prefix, then move the bytes. */
+    /*
+     * The length prefix is not known yet. Leave room for the longest one, and move the bytes later.
+     */
     if (base64_read(value->text, at + VARLONG_SIZE_MAX, &len))
         return record_error_expected(&writer->error, "a string in base64", value);
     uint8_t *to = varint_write_raw(at, len);
@@ -221,7 +224,7 @@ static int write_single(struct protobuf_writer *writer, const struct protobuf_fi
     while (from < out->len && !out->data[from])
         from++;
     if (from == out->len)
-        out->len = before; /* it is 0, false or "" */
+        out->len = before; /* the value is 0, false or "", so omit the field */
     return 0;
 }
 
@@ -284,7 +287,7 @@ static int write_list(struct protobuf_writer *writer, const struct protobuf_fiel
     return status;
 }
 
-/* Write a field. `value` is NULL or null if it is not set. */
+/* Write a field. It counts as not set if `value` is NULL or JSON's null. */
 static int write_field(struct protobuf_writer *writer, const struct protobuf_field *field,
     const struct json_value *value)
 {
@@ -364,7 +367,7 @@ static int write_timestamp(struct protobuf_writer *writer, const struct protobuf
 static int write_any_value(struct protobuf_writer *writer, const struct protobuf_message *message,
     const struct json_value *value)
 {
-    /* The field of Value for each kind of JSON. */
+    /* The field number in google.protobuf.Value for each kind of JSON value. */
     static const uint32_t numbers[] = { [JSON_IS_NULL] = 1,
         [JSON_IS_NUMBER] = 2,
         [JSON_IS_STRING] = 3,
