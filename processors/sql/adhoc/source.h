@@ -38,8 +38,8 @@ struct sql_source {
     /* Append the rows of a list, such as "topics", as lines of JSON objects. */
     int (*list)(void *context, struct bytes name, struct out *ret);
     /* Whether queries can read local files with csv('path') and json_lines('path'). Set it in a
-     * program that runs only its own user's queries. A server may set it only for a caller who is
-     * allowed to read every file that the server can read. */
+     * program that runs only the queries of its own user. A server may set it only if the caller
+     * has permission to read every file that the server can read. */
     bool reads_files;
     /* Optional: `read` in two steps, so that the caller can work meanwhile. begin_read does not
      * block. Its result must be passed to end_read once, on any thread. */
