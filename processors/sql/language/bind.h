@@ -58,6 +58,7 @@ struct sql_binder {
     struct sql_error *error;
     struct sql_query *query;  /* the query that is being bound */
     struct sql_from *visible; /* only the relations before this one are visible; NULL: all */
+    bool dialect_7;           /* see SQL_DIALECT_7 */
     uint32_t from_count;
     int depth;
     bool in_aggregate, no_aggregates;

@@ -133,6 +133,7 @@ int sql_bind_times(struct arena *arena, struct sql_query *query, const struct sq
     struct sql_binder binder = {
         .arena = arena, .names = names, .prepared = prepared, .error = error, .query = query
     };
+    binder.dialect_7 = query->dialect_7;
     for (struct sql_from *from = query->from; from && !*error->text; from = from->next) {
         if (from->kind == FROM_QUERY && sql_bind_times(arena, from->query, names, prepared, error))
             break;

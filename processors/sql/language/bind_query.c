@@ -340,6 +340,7 @@ int sql_bind(struct arena *arena, struct sql_query *query, const struct sql_name
     struct sql_binder binder = {
         .arena = arena, .names = names, .prepared = prepared, .error = error
     };
+    binder.dialect_7 = query->dialect_7;
     bind_query(&binder, query, NULL);
     return *error->text ? -EINVAL : 0;
 }

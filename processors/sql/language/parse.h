@@ -28,6 +28,7 @@ struct sql_parser {
     struct sql_error *error;
     const struct sql_token *tokens, *last;
     const struct sql_token *token; /* the next token */
+    bool dialect_7;                /* see SQL_DIALECT_7 */
     int depth;
     size_t nodes; /* parsed so far: see SQL_NODES_MAX */
 };

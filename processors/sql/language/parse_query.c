@@ -39,6 +39,7 @@ static struct sql_query *parse_select(struct sql_parser *parser)
 {
     struct sql_query *query = sql_new(parser->arena, sizeof(*query));
     query->place.at = parser->token->at;
+    query->dialect_7 = parser->dialect_7;
     if (parse_word(parser, "values")) {
         parse_values(parser, query);
         return query;

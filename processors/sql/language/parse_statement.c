@@ -208,6 +208,8 @@ static struct sql_statement *parse_one(struct sql_parser *parser)
     struct sql_statement *statement = sql_new(parser->arena, sizeof(*statement));
     statement->place.at = parser->token->at;
     statement->kind = STATEMENT_EMPTY;
+    parser->dialect_7 |= parse_sign(parser, SQL_DIALECT_7);
+    statement->dialect_7 = parser->dialect_7;
     for (size_t i = 0; i < ARRAY_COUNT(controls); i++) {
         if (!parse_word(parser, controls[i].word))
             continue;

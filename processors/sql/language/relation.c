@@ -286,6 +286,7 @@ static void type_computed(
         *column = (struct sql_expr){ .kind = EXPR_COLUMN, .place = definitions[i].place };
         *SQL_APPEND(arena, column->names, column->name_count) = definitions[i].name;
         *SQL_APPEND(arena, query->items, query->item_count) = (struct sql_item){ .expr = column };
+        query->dialect_7 = relation->dialect_7;
         query->from = sql_new(arena, sizeof(*query->from));
         query->from->name = relation->name;
         if (sql_bind(arena, query, &names, &prepared, error) == 0)
@@ -311,6 +312,7 @@ static struct sql_relation *declare(
     struct arena *arena, const struct sql_statement *statement, struct sql_error *error)
 {
     struct sql_relation *relation = sql_new(arena, sizeof(*relation));
+    relation->dialect_7 = statement->dialect_7;
     relation->name = statement->name;
     relation->kind = statement->table ? RELATION_TABLE : RELATION_STREAM;
     relation->declared = true;

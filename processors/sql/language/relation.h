@@ -56,7 +56,8 @@ enum sql_misfit { MISFIT_DEAD, MISFIT_DROP, MISFIT_FAIL };
 struct sql_relation {
     struct bytes name;
     enum sql_relation_kind kind;
-    bool declared; /* false: it is a topic without a declaration */
+    bool declared;  /* false: it is a topic without a declaration */
+    bool dialect_7; /* see SQL_DIALECT_7 */
     struct bytes topic;
     enum sql_format format;
     uint8_t delimiter; /* of FORMAT_DELIMITED */

@@ -152,6 +152,7 @@ struct sql_with {
  * later clauses for the whole result. */
 struct sql_query {
     struct sql_place place;
+    bool dialect_7; /* see SQL_DIALECT_7 */
     struct sql_with *with;
     bool distinct;
     struct sql_item *items;
@@ -226,6 +227,7 @@ struct sql_column_def {
 struct sql_statement {
     enum sql_statement_kind kind;
     struct sql_place place;
+    bool dialect_7;          /* see SQL_DIALECT_7 */
     bool table;              /* TABLE, not STREAM */
     bool replace, if_exists; /* OR REPLACE; IF EXISTS or IF NOT EXISTS */
     bool delete_topic;       /* DROP ... DELETE TOPIC */

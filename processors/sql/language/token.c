@@ -105,7 +105,7 @@ static bool skip_comment(struct lexer *lexer)
             lexer->at++;
         return true;
     }
-    if (!follows(lexer, "/*"))
+    if (!follows(lexer, "/*") || follows(lexer, SQL_DIALECT_7))
         return false;
     for (lexer->at += 2; !follows(lexer, "*/"); lexer->at++) {
         if (lexer->at >= lexer->text.len) {
@@ -221,6 +221,10 @@ static struct bytes sign(struct lexer *lexer)
         "::", "==", "+", "-", "*", "/", "%", "=", "<", ">", "(", ")", "[", "]", ",", ".", ";" };
     static const char *const typographic[] = { "\xe2\x80\x98", "\xe2\x80\x99", "\xe2\x80\x9c",
         "\xe2\x80\x9d" };
+    if (follows(lexer, SQL_DIALECT_7)) {
+        lexer->at += strlen(SQL_DIALECT_7);
+        return bytes_text(SQL_DIALECT_7);
+    }
     for (size_t i = 0; i < ARRAY_COUNT(signs); i++) {
         if (!follows(lexer, signs[i]))
             continue;

@@ -14,6 +14,10 @@
 
 enum { SQL_TEXT_MAX = 1 << 20, SQL_ERROR_SIZE = 400 };
 
+/* Before a statement, this hint selects the meaning that it had when it was stored in format 7 or
+ * earlier: see tools/manual/sql-upgrade.md. It is a TOKEN_SIGN, so it stays with the statement. */
+#define SQL_DIALECT_7 "/*+ dialect 7 */"
+
 /* Why a statement is refused, and where in its text. */
 struct sql_error {
     uint32_t at, end;          /* byte positions */

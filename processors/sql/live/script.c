@@ -173,6 +173,7 @@ bool sql_output_write(
     arena_init(&arena, SQL_ARENA_MAX);
     struct live_plan plan;
     bool planned = live_plan_make(&arena, statement, &plan, error);
+    out_text(out, statement->dialect_7 ? SQL_DIALECT_7 " " : "");
     out_text(out, statement->table ? "CREATE TABLE " : "CREATE STREAM ");
     sql_name_write(out, statement->name);
     out_text(out, " (");
