@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "processors/sql/language/eval.h"
+#include "processors/sql/language/nested.h"
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/words.h"
 #include "protocol/formats/json/json.h"
@@ -250,23 +251,6 @@ static bool read_json_string(struct sql_scratch *scratch, const struct json_stri
     return !sql_is_nested(type) && text.n && sql_text_read(value_bytes(text), type, ret);
 }
 
-/* Return a nested value as it was written, without space between its parts. */
-static struct sql_value compact_value(struct sql_scratch *scratch, struct bytes json)
-{
-    bool has_space = false;
-    for (size_t i = 0; i < json.len; i++)
-        has_space |= json.data[i] <= ' ';
-    if (!has_space)
-        return value_text(json.data, json.len);
-    struct out compact = { 0 };
-    json_write_compact(&compact, json);
-    char *text = sql_scratch_alloc(scratch, compact.len);
-    memcpy(text, compact.data, compact.len);
-    struct sql_value value = value_text(text, compact.len);
-    out_done(&compact);
-    return value;
-}
-
 /* Read a whole number of up to 18 digits. Returns its end, or NULL if it has another form. */
 static const char *read_small_int(const char *at, const char *end, int64_t *ret)
 {
@@ -281,18 +265,6 @@ static const char *read_small_int(const char *at, const char *end, int64_t *ret)
                    (at == end || (*at != '.' && (*at | 0x20) != 'e'))
                ? at
                : NULL;
-}
-
-static bool take_nested(
-    struct sql_scratch *scratch, struct bytes json, struct sql_type type, struct sql_value *ret)
-{
-    bool array = json.data[0] == '[';
-    if (type.kind != SQL_VARCHAR && (type.kind == SQL_ARRAY) != array)
-        return false;
-    if (type.kind != SQL_VARCHAR && !sql_is_nested(type))
-        return false;
-    *ret = compact_value(scratch, json);
-    return bytes_utf8(value_bytes(*ret));
 }
 
 bool sql_json_take(struct sql_scratch *scratch, const char **at, const char *end,
@@ -322,7 +294,8 @@ bool sql_json_take(struct sql_scratch *scratch, const char **at, const char *end
         return true;
     }
     if (*from == '{' || *from == '[')
-        return take_nested(scratch, json, type, ret);
+        return sql_is_nested(type) ? sql_nested_read(scratch, json, type, ret)
+                                   : sql_nested_as_written(scratch, json, type, ret);
     if (type.kind == SQL_VARCHAR) { /* keep a number or a boolean as it was written */
         *ret = value_text(json.data, json.len);
         ret->flags = VALUE_PLAIN;
@@ -332,36 +305,6 @@ bool sql_json_take(struct sql_scratch *scratch, const char **at, const char *end
     if (type.kind == SQL_BYTES || sql_is_nested(type) || is_number == (type.kind == SQL_BOOLEAN))
         return false;
     return sql_text_read(json, type, ret);
-}
-
-struct sql_elements sql_elements_of(struct sql_value array)
-{
-    if (array.tag != VALUE_TEXT || array.n < 2 || *array.p != '[')
-        return (struct sql_elements){ 0 };
-    const char *end = array.p + array.n, *at = json_space(array.p + 1, end);
-    return (struct sql_elements){ at < end && *at == ']' ? NULL : at, end, false,
-        array.flags & VALUE_PLAIN_ELEMENTS };
-}
-
-bool sql_next_element(struct sql_elements *elements, struct sql_scratch *scratch,
-    struct sql_type type, struct sql_value *ret)
-{
-    const char *end = elements->end;
-    if (!elements->at)
-        return false;
-    if (elements->plain && type.kind == SQL_VARCHAR) {
-        const char *from = elements->at + 1, *quote = memchr(from, '"', (size_t)(end - from));
-        *ret =
-            (struct sql_value){ { .p = from }, (uint32_t)(quote - from), VALUE_TEXT, VALUE_PLAIN };
-        elements->at = quote[1] == ',' ? quote + 2 : NULL;
-        return true;
-    }
-    elements->failed = !sql_json_take(scratch, &elements->at, end, type, ret) || !elements->at;
-    if (elements->failed)
-        return false;
-    const char *at = json_space(elements->at, end);
-    elements->at = at < end && *at == ',' ? json_space(at + 1, end) : NULL;
-    return true;
 }
 
 /* ---- CAST ------------------------------------------------------------------------------------ */

@@ -12,7 +12,7 @@
  *     DOUBLE             VALUE_DOUBLE
  *     VARCHAR            VALUE_TEXT, valid UTF-8
  *     BYTES              VALUE_TEXT
- *     ARRAY, MAP, STRUCT VALUE_TEXT, a JSON text without spaces between its parts
+ *     ARRAY, MAP, STRUCT VALUE_TEXT, a JSON text in canonical form: see nested.h
  */
 #ifndef SQL_TYPE_H
 #define SQL_TYPE_H
