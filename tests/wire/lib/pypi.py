@@ -1,11 +1,11 @@
-"""pypi.py - a virtual environment in the build directory with pytest and the Kafka clients of PyPI."""
+"""pypi.py - a virtual environment in the build directory with pytest, DuckDB and the Kafka clients of PyPI."""
 
 import fcntl
 import sys
 
 import harness
 
-PACKAGES = ["confluent-kafka==2.16.1", "kafka-python==3.0.12", "aiokafka==0.14.0", "pytest==9.2.0"]
+PACKAGES = ["confluent-kafka==2.16.1", "kafka-python==3.0.12", "aiokafka==0.14.0", "pytest==9.2.0", "duckdb==1.5.5"]
 VENV = harness.BUILD / "wire-venv"
 
 
@@ -14,6 +14,12 @@ def venv_python():
     with open(VENV.with_suffix(".lock"), "w") as lock:  # tests run in parallel, and the first one installs
         fcntl.flock(lock, fcntl.LOCK_EX)
         return installed_python()
+
+
+def site_packages():
+    """Return the directory of the installed packages."""
+    (packages,) = (venv_python().parents[1] / "lib").glob("python*/site-packages")
+    return packages
 
 
 def installed_python():

@@ -47,7 +47,7 @@ def test_in_process() -> None:
 
 def test_fixture_and_clients() -> None:
     python()
-    (packages,) = (pypi.venv_python().parents[1] / "lib").glob("python*/site-packages")
+    packages = pypi.site_packages()
     run("-m", "pytest", "-q", "-p", "no:cacheprovider", SCRIPTS / "test_clients.py", PYTHONPATH=str(packages))
 
 
