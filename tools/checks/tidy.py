@@ -28,7 +28,7 @@ ORDER = {
                    "driver", "engine"],
     "processors/include": ["millrace"],
     "processors/state": [".", "tables", "windows"],
-    "processors/sql": ["language", "functions", "rows", "catalog", "live", "adhoc", "session"],
+    "processors/sql": ["time", "language", "functions", "rows", "catalog", "live", "adhoc", "session"],
     "processors/engine": [". runner rescale"],
     "broker": ["include", "config", "request", "persistence", "authentication", "authorization", "quotas",
                "transactions", "groups", "records", "shares", "internal_topics", "topics", "sql", "tls", "network",

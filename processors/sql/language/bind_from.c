@@ -103,6 +103,8 @@ static void bind_window(struct sql_binder *binder, struct sql_from *from)
         window->step_ms = window->size_ms;
     if (window->kind == WINDOW_TUMBLE)
         window->step_ms = window->size_ms;
+    if (window->kind == WINDOW_SESSION)
+        window->end_gap_ms = 1;
     if (window->size_ms < 1 || (window->kind == WINDOW_HOP && window->step_ms < 1))
         bind_fail(binder, window->place, "a window must have a size of 1 ms or more");
     else if (window->kind == WINDOW_HOP && window->step_ms > window->size_ms)

@@ -60,6 +60,11 @@ static bool type_of_both(const struct sql_expr *a, const struct sql_expr *b, str
         *ret = real ? sql_type_of(SQL_DOUBLE) : sql_decimal(SQL_DECIMAL_DIGITS_MAX, scale);
         return true;
     }
+    if ((x.kind == SQL_DATE && y.kind == SQL_TIMESTAMP) ||
+        (x.kind == SQL_TIMESTAMP && y.kind == SQL_DATE)) {
+        *ret = sql_type_of(SQL_TIMESTAMP);
+        return true;
+    }
     /* A literal in quotes can be a time, a number and so on. */
     if (is_text_literal(a) || is_text_literal(b)) {
         *ret = is_text_literal(a) ? y : x;
@@ -86,7 +91,7 @@ bool bind_widen(struct sql_expr *common, const struct sql_expr *next)
 
 static enum sql_kind letter_kind(char letter)
 {
-    static const char letters[] = ".bimdvytnaps"; /* in the order of enum sql_kind */
+    static const char letters[] = ".bimdvytnDTYaps"; /* in the order of enum sql_kind */
     const char *found = strchr(letters, letter);
     return found && letter != '.' ? (enum sql_kind)(found - letters) : SQL_NULL;
 }
@@ -105,6 +110,10 @@ static int letter_cost(const struct sql_expr *arg, char letter)
         return 2;
     if (kind == SQL_VARCHAR && sql_is_nested(arg->type))
         return 3;
+    if (have == SQL_DATE && kind == SQL_TIMESTAMP)
+        return 1;
+    if (is_text_literal(arg) && kind == SQL_DATE)
+        return 5; /* as a TIMESTAMP it keeps its time of day */
     bool converts = kind == SQL_TIMESTAMP || kind == SQL_INTERVAL || kind == SQL_BYTES;
     return is_text_literal(arg) && converts ? 3 : -1;
 }

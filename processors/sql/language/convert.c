@@ -3,6 +3,7 @@
 #include <math.h>
 #include <stdlib.h>
 
+#include "processors/sql/language/convert_time.h"
 #include "processors/sql/language/eval.h"
 #include "processors/sql/language/nested.h"
 #include "processors/sql/language/parse.h"
@@ -53,6 +54,9 @@ void sql_text_write(struct out *out, struct sql_value value, struct sql_type typ
             out_text(out, isnan(value.d) ? "NaN" : value.d < 0 ? "-Infinity" : "Infinity");
         break;
     case SQL_TIMESTAMP: sql_time_write(out, value.i); break;
+    case SQL_DATE:
+    case SQL_TIME:
+    case SQL_MONTHS: sql_calendar_write(out, value.i, type); break;
     case SQL_BYTES: base64_write(out, value_bytes(value)); break;
     case SQL_BIGINT:
     case SQL_INTERVAL: json_write_int(out, value.i); break;
@@ -82,7 +86,7 @@ void sql_json_write(struct out *out, struct sql_value value, struct sql_type typ
         }
     } else if (type.kind == SQL_DOUBLE) {
         json_write_double(out, value.d);
-    } else if (type.kind == SQL_TIMESTAMP || type.kind == SQL_BYTES) {
+    } else if (type.kind == SQL_TIMESTAMP || type.kind == SQL_BYTES || sql_is_calendar(type)) {
         out_text(out, "\"");
         sql_text_write(out, value, type);
         out_text(out, "\"");
@@ -200,6 +204,9 @@ bool sql_text_read(struct bytes text, struct sql_type type, struct sql_value *re
     case SQL_TIMESTAMP:
         valid = sql_time_read(trimmed(text), &number) || read_scaled(trimmed(text), 0, &number);
         break;
+    case SQL_DATE:
+    case SQL_TIME:
+    case SQL_MONTHS: valid = sql_calendar_read(trimmed(text), type, &number); break;
     case SQL_DOUBLE:
         valid = read_double(trimmed(text), &real);
         *ret = value_double(real);
@@ -304,6 +311,8 @@ bool sql_json_take(struct sql_scratch *scratch, const char **at, const char *end
     bool is_number = *from != 't' && *from != 'f';
     if (type.kind == SQL_BYTES || sql_is_nested(type) || is_number == (type.kind == SQL_BOOLEAN))
         return false;
+    if (sql_is_calendar(type))
+        return sql_calendar_read_number(json, type, ret);
     return sql_text_read(json, type, ret);
 }
 
@@ -315,6 +324,8 @@ bool sql_can_convert(struct sql_type from, struct sql_type to)
         return true;
     if (from.kind == SQL_VARCHAR)
         return to.kind != SQL_NULL;
+    if (sql_is_calendar(from) || sql_is_calendar(to))
+        return sql_calendar_converts(from, to);
     if (sql_is_number(from))
         return sql_is_number(to) ||
                (from.kind == SQL_BIGINT && to.kind != SQL_BYTES && !sql_is_nested(to));
@@ -385,6 +396,8 @@ struct sql_value sql_convert(
         out_done(&name);
         return result;
     }
+    if (to.kind != SQL_VARCHAR && (sql_is_calendar(from) || sql_is_calendar(to)))
+        return sql_calendar_convert(value.i, from, to);
     if (to.kind != SQL_VARCHAR)
         return convert_number(frame, value, from, to);
     if (sql_is_nested(from))

@@ -71,6 +71,7 @@ static inline struct sql_value sql_run(const struct sql_expr *expr, struct sql_f
 /*
  * The signature has a letter for each argument, and after > the letter of the result:
  *     b i m d v y t n   BOOLEAN BIGINT DECIMAL DOUBLE VARCHAR BYTES TIMESTAMP INTERVAL
+ *     D T Y             DATE, TIME, an interval of months
  *     a p s             any ARRAY, MAP or STRUCT
  *     *                 any type; all arguments with * have the same one
  *     .                 any type, each its own

@@ -272,8 +272,9 @@ struct sql_type parse_type(struct sql_parser *parser)
         { "string", SQL_VARCHAR }, { "text", SQL_VARCHAR }, { "char", SQL_VARCHAR },
         { "bytes", SQL_BYTES }, { "varbinary", SQL_BYTES }, { "binary", SQL_BYTES },
         { "blob", SQL_BYTES }, { "timestamp", SQL_TIMESTAMP }, { "timestamptz", SQL_TIMESTAMP },
-        { "datetime", SQL_TIMESTAMP }, { "interval", SQL_INTERVAL }, { "array", SQL_ARRAY },
-        { "map", SQL_MAP }, { "struct", SQL_STRUCT }, { "row", SQL_STRUCT } };
+        { "datetime", SQL_TIMESTAMP }, { "date", SQL_DATE }, { "time", SQL_TIME },
+        { "interval", SQL_INTERVAL }, { "array", SQL_ARRAY }, { "map", SQL_MAP },
+        { "struct", SQL_STRUCT }, { "row", SQL_STRUCT } };
     struct sql_type type = sql_type_of(SQL_NULL);
     if (!parse_enter(parser))
         return type;
@@ -284,7 +285,10 @@ struct sql_type parse_type(struct sql_parser *parser)
             continue;
         type = sql_is_nested(sql_type_of(types[i].kind)) ? parse_nested(parser, types[i].kind)
                                                          : sql_type_of(types[i].kind);
-        if (type.kind == SQL_DOUBLE)
+        if (type.kind == SQL_INTERVAL && parse_words(parser, "year", "to")) {
+            parse_need_word(parser, "month");
+            type.kind = SQL_MONTHS;
+        } else if (type.kind == SQL_DOUBLE)
             (void)parse_word(parser, "precision");
         else if (!sql_is_nested(type) && parse_sign(parser, "(")) { /* the length of a VARCHAR */
             parser->token += parser->token->kind == TOKEN_NUMBER;
@@ -294,6 +298,6 @@ struct sql_type parse_type(struct sql_parser *parser)
     parser->depth--;
     if (!type.kind)
         parse_expected(parser, "a type: BOOLEAN, BIGINT, DOUBLE, DECIMAL(p,s), VARCHAR, BYTES, "
-                               "TIMESTAMP, ARRAY<..>, MAP<..> or STRUCT<..>");
+                               "TIMESTAMP, DATE, TIME, ARRAY<..>, MAP<..> or STRUCT<..>");
     return type;
 }

@@ -56,7 +56,10 @@ static void write_type(struct schema_writer *writer, struct sql_type type)
         [SQL_VARCHAR] = "\"string\"",
         [SQL_BYTES] = "\"bytes\"",
         [SQL_TIMESTAMP] = "{\"type\":\"long\",\"logicalType\":\"timestamp-millis\"}",
-        [SQL_INTERVAL] = "\"long\"" };
+        [SQL_INTERVAL] = "\"long\"",
+        [SQL_DATE] = "{\"type\":\"int\",\"logicalType\":\"date\"}",
+        [SQL_TIME] = "{\"type\":\"int\",\"logicalType\":\"time-millis\"}",
+        [SQL_MONTHS] = "\"string\"" };
     out_text(writer->text, "[\"null\",");
     if (type.kind == SQL_DECIMAL)
         out_printf(writer->text,
@@ -140,7 +143,10 @@ static void write_line(
         [SQL_VARCHAR] = "string",
         [SQL_BYTES] = "bytes",
         [SQL_TIMESTAMP] = "google.protobuf.Timestamp",
-        [SQL_INTERVAL] = "int64" };
+        [SQL_INTERVAL] = "int64",
+        [SQL_DATE] = "string",
+        [SQL_TIME] = "string",
+        [SQL_MONTHS] = "string" };
     bool list = type.kind == SQL_ARRAY, map = type.kind == SQL_MAP;
     struct sql_type item = list || map ? type.nested->fields[0].type : type;
     check_name(writer, name);

@@ -83,6 +83,7 @@ struct sql_window {
     struct sql_place place;
     struct sql_expr *time; /* NULL: the time attribute of the relation */
     int64_t size_ms, step_ms, offset_ms;
+    int64_t end_gap_ms;          /* of SESSION: window_end is this long after its last record */
     int64_t grace_ms;            /* -1: not given */
     struct sql_expr **partition; /* of SESSION */
     size_t partition_count;

@@ -38,7 +38,8 @@ static void write_struct(struct out *out, const struct sql_nested *nested)
 void sql_type_write(struct out *out, struct sql_type type)
 {
     static const char *const names[SQL_KINDS] = { "NULL", "BOOLEAN", "BIGINT", "DECIMAL", "DOUBLE",
-        "VARCHAR", "BYTES", "TIMESTAMP", "INTERVAL", "ARRAY", "MAP", "STRUCT" };
+        "VARCHAR", "BYTES", "TIMESTAMP", "INTERVAL", "DATE", "TIME", "INTERVAL YEAR TO MONTH",
+        "ARRAY", "MAP", "STRUCT" };
     if (type.kind == SQL_STRUCT) {
         write_struct(out, type.nested);
         return;

@@ -8,6 +8,9 @@
  *     BIGINT             VALUE_INT
  *     TIMESTAMP          VALUE_INT, ms since 1970
  *     INTERVAL           VALUE_INT, ms
+ *     DATE               VALUE_INT, days since 1970
+ *     TIME               VALUE_INT, ms since midnight
+ *     MONTHS             VALUE_INT, months; in SQL, its name is INTERVAL YEAR TO MONTH
  *     DECIMAL(p, s)      VALUE_INT, the number times 10^s
  *     DOUBLE             VALUE_DOUBLE
  *     VARCHAR            VALUE_TEXT, valid UTF-8
@@ -35,6 +38,9 @@ enum sql_kind {
     SQL_BYTES,
     SQL_TIMESTAMP,
     SQL_INTERVAL,
+    SQL_DATE,
+    SQL_TIME,
+    SQL_MONTHS,
     SQL_ARRAY,
     SQL_MAP,
     SQL_STRUCT,

@@ -1,0 +1,78 @@
+/* convert_time.c - see convert_time.h. */
+#include "processors/sql/language/convert_time.h"
+
+#include "processors/sql/time/interval.h"
+#include "protocol/formats/iso_time.h"
+
+/* The years 0000 to 9999. A number beyond them has another meaning, such as 20260131. */
+enum { NUMBER_DAYS_MIN = -719528, NUMBER_DAYS_MAX = 2932896 };
+
+void sql_calendar_write(struct out *out, int64_t value, struct sql_type type)
+{
+    uint8_t text[ISO_TIME_SIZE_MAX];
+    if (type.kind == SQL_MONTHS)
+        interval_write_months(out, value);
+    else if (type.kind == SQL_TIME)
+        out_bytes(out, text, iso_clock_write(value, 1000, text));
+    else
+        out_bytes(
+            out, text, iso_time_write(value * ISO_MS_PER_DAY, text) - strlen("T00:00:00.000Z"));
+}
+
+/* Read a timestamp without applying its offset from UTC. */
+static bool read_local(struct bytes text, int64_t *ret_ms)
+{
+    size_t len = 0;
+    if (!sql_time_read(text, ret_ms))
+        return false;
+    while (len < text.len && text.data[len] != ':')
+        len++;
+    while (len < text.len && strchr("0123456789:.,", text.data[len]))
+        len++;
+    return sql_time_read(bytes_of(text.data, len), ret_ms);
+}
+
+bool sql_calendar_read(struct bytes text, struct sql_type type, int64_t *ret)
+{
+    int64_t ms;
+    if (type.kind == SQL_MONTHS) {
+        struct interval interval;
+        bool valid = !interval_read(text, &interval) && interval.unit == INTERVAL_MONTHS;
+        *ret = interval.count;
+        return valid;
+    }
+    if (type.kind == SQL_TIME && iso_clock_read(text, 1000, ret) == 0)
+        return true;
+    if (!read_local(text, &ms) || (type.kind == SQL_TIME && !memchr(text.data, ':', text.len)))
+        return false;
+    *ret = sql_calendar_convert(ms, sql_type_of(SQL_TIMESTAMP), type).i;
+    return true;
+}
+
+bool sql_calendar_read_number(struct bytes json, struct sql_type type, struct sql_value *ret)
+{
+    if (type.kind == SQL_MONTHS || !sql_text_read(json, sql_type_of(SQL_BIGINT), ret))
+        return false;
+    return type.kind == SQL_TIME ? ret->i >= 0 && ret->i < ISO_MS_PER_DAY
+                                 : ret->i >= NUMBER_DAYS_MIN && ret->i <= NUMBER_DAYS_MAX;
+}
+
+bool sql_calendar_converts(struct sql_type from, struct sql_type to)
+{
+    return (from.kind == SQL_TIMESTAMP && to.kind != SQL_MONTHS) ||
+           (from.kind == SQL_DATE && to.kind == SQL_TIMESTAMP) ||
+           (from.kind == SQL_MONTHS && to.kind == SQL_BIGINT);
+}
+
+struct sql_value sql_calendar_convert(int64_t value, struct sql_type from, struct sql_type to)
+{
+    if (from.kind == SQL_DATE)
+        return value_int(value * ISO_MS_PER_DAY);
+    if (to.kind == SQL_DATE) {
+        int64_t days = divide_down(value, ISO_MS_PER_DAY);
+        return value_int(days < -SQL_DATE_DAYS_MAX ? -SQL_DATE_DAYS_MAX : days);
+    }
+    if (to.kind == SQL_TIME)
+        return value_int((value % ISO_MS_PER_DAY + ISO_MS_PER_DAY) % ISO_MS_PER_DAY);
+    return value_int(value);
+}
