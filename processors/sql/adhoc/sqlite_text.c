@@ -110,14 +110,27 @@ static void write_order(struct sqlite_query *query, const struct sql_order *orde
     }
 }
 
+static void write_bound(struct out *out, const struct sql_bound *bound)
+{
+    static const char *const words[] = { "UNBOUNDED PRECEDING", " PRECEDING", "CURRENT ROW",
+        " FOLLOWING", "UNBOUNDED FOLLOWING" };
+    if (bound->offset)
+        write_literal(out, bound->offset);
+    out_text(out, words[bound->kind]);
+}
+
 static void write_over(struct sqlite_query *query, const struct sql_over *over)
 {
+    static const char *const units[] = { "RANGE", "ROWS", "GROUPS" };
     out_text(&query->text, " OVER (");
     if (over->partition_count)
         out_text(&query->text, "PARTITION BY ");
     write_list(query, over->partition, over->partition_count);
     write_order(query, over->order, over->order_count);
-    out_bytes(&query->text, over->frame.data, over->frame.len);
+    out_printf(&query->text, " %s BETWEEN ", units[over->unit]);
+    write_bound(&query->text, &over->start);
+    out_text(&query->text, " AND ");
+    write_bound(&query->text, &over->end);
     out_text(&query->text, ")");
 }
 
@@ -177,7 +190,7 @@ void sqlite_write_expr(struct sqlite_query *query, const struct sql_expr *expr)
             out_printf(
                 &query->text, "%.*s(", (int)expr->names[0].len, (const char *)expr->names[0].data);
             write_list(query, expr->args, expr->arg_count);
-            out_text(&query->text, ")");
+            out_text(&query->text, expr->ignore_nulls ? ") IGNORE NULLS" : ")");
         } else {
             write_operator(query, expr);
         }
@@ -453,7 +466,9 @@ void sqlite_write_query(struct sqlite_query *query, const struct sql_query *from
     static const char *const sets[] = { [SET_UNION] = " UNION ",
         [SET_UNION_ALL] = " UNION ALL ",
         [SET_INTERSECT] = " INTERSECT ",
-        [SET_EXCEPT] = " EXCEPT " };
+        [SET_INTERSECT_ALL] = " INTERSECT ALL ",
+        [SET_EXCEPT] = " EXCEPT ",
+        [SET_EXCEPT_ALL] = " EXCEPT ALL " };
     if (sqlite_write_groups(query, from))
         return;
     write_with(query, from->with);

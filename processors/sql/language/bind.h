@@ -61,7 +61,7 @@ struct sql_binder {
     bool dialect_7;           /* see SQL_DIALECT_7 */
     uint32_t from_count;
     int depth;
-    bool in_aggregate, no_aggregates;
+    bool in_aggregate, in_over, no_aggregates;
 };
 
 /* Bind an expression. After an error, its type is NULL. */
@@ -76,6 +76,8 @@ bool bind_widen(struct sql_expr *common, const struct sql_expr *next);
 /* Choose the function of a call whose arguments are bound. */
 void bind_function(struct sql_binder *binder, struct sql_expr *expr);
 struct sql_type bind_array_of(struct sql_binder *binder, struct sql_type element);
+/* Bind a call with OVER. If it is an aggregate, that part is bound already. */
+void bind_over(struct sql_binder *binder, struct sql_expr *expr);
 /* Find the column of a name: see bind_names.c. */
 void bind_column(struct sql_binder *binder, struct sql_expr *expr);
 void bind_from(struct sql_binder *binder, struct sql_query *query);

@@ -105,52 +105,24 @@ static void bind_aggregate(
     *SQL_APPEND(binder->arena, query->aggregates, query->aggregate_count) = expr;
 }
 
-/* Bind a function with OVER. SQLite computes it. */
-static void bind_over(struct sql_binder *binder, struct sql_expr *expr)
-{
-    static const struct {
-        const char *name, *type; /* result: i BIGINT; d DOUBLE; 1 the argument's type */
-    } functions[] = { { "row_number", "i" }, { "rank", "i" }, { "dense_rank", "i" },
-        { "ntile", "i" }, { "percent_rank", "d" }, { "cume_dist", "d" }, { "lag", "1" },
-        { "lead", "1" }, { "first_value", "1" }, { "last_value", "1" }, { "nth_value", "1" } };
-    struct sql_over *over = expr->over;
-    binder->query->needs_sqlite = true;
-    expr->run = NULL;
-    for (size_t i = 0; i < over->partition_count; i++)
-        bind_expr(binder, over->partition[i]);
-    for (size_t i = 0; i < over->order_count; i++)
-        bind_expr(binder, over->order[i].expr);
-    if (expr->aggregate) {
-        if (expr->aggregate > AGGREGATE_MAX || expr->distinct)
-            bind_fail(binder, expr->place, "this aggregate can't have OVER");
-        return;
-    }
-    for (size_t i = 0; i < expr->arg_count; i++)
-        bind_expr(binder, expr->args[i]);
-    for (size_t i = 0; i < ARRAY_COUNT(functions) && !*binder->error->text; i++) {
-        if (!word_equal(expr->names[0], functions[i].name))
-            continue;
-        if (functions[i].type[0] == '1' && !expr->arg_count)
-            bind_fail(binder, expr->place, "%s needs an argument", functions[i].name);
-        else
-            expr->type = functions[i].type[0] == '1'   ? expr->args[0]->type
-                         : functions[i].type[0] == 'i' ? sql_type_of(SQL_BIGINT)
-                                                       : sql_type_of(SQL_DOUBLE);
-        return;
-    }
-    bind_fail(binder, expr->place, "%.*s is no window function", (int)expr->names[0].len,
-        (const char *)expr->names[0].data);
-}
-
 /* ---- other expressions ----------------------------------------------------------------------- */
 
 static void bind_call(struct sql_binder *binder, struct sql_expr *expr)
 {
     const struct aggregate *aggregate = find_aggregate(expr);
+    bool in_over = binder->in_over;
+    if (expr->over && (in_over || binder->in_aggregate || binder->no_aggregates))
+        bind_fail(binder, expr->place,
+            "a function with OVER can't be used here; QUALIFY is for conditions on it");
+    if (expr->ignore_nulls && (aggregate || !expr->over))
+        bind_fail(binder, expr->place,
+            "only LAG, LEAD, FIRST_VALUE, LAST_VALUE and NTH_VALUE can have IGNORE NULLS");
+    binder->in_over |= expr->over != NULL;
     if (aggregate)
         bind_aggregate(binder, expr, aggregate);
     if (expr->over && !*binder->error->text)
         bind_over(binder, expr);
+    binder->in_over = in_over;
     if (aggregate || expr->over)
         return;
     if (expr->distinct || expr->filter)
@@ -210,7 +182,7 @@ static void bind_subquery(struct sql_binder *binder, struct sql_expr *expr)
 {
     struct sql_binder inner = *binder;
     inner.visible = NULL;
-    inner.in_aggregate = inner.no_aggregates = false;
+    inner.in_aggregate = inner.in_over = inner.no_aggregates = false;
     for (size_t i = 0; i < expr->arg_count; i++)
         bind_expr(binder, expr->args[i]);
     bind_query(&inner, expr->query, binder->query);

@@ -46,6 +46,26 @@ static bool is_own_column(const struct sql_query *query, const struct sql_expr *
 }
 
 static struct sql_expr *regroup(
+    struct sql_binder *binder, const struct sql_query *query, struct sql_expr *expr);
+
+static struct sql_over *regroup_over(
+    struct sql_binder *binder, const struct sql_query *query, const struct sql_over *over)
+{
+    struct sql_over *copy = sql_new(binder->arena, sizeof(*copy));
+    *copy = *over;
+    copy->partition =
+        sql_new(binder->arena, (over->partition_count + 1) * sizeof(*copy->partition));
+    copy->order = sql_new(binder->arena, (over->order_count + 1) * sizeof(*copy->order));
+    for (size_t i = 0; i < over->partition_count; i++)
+        copy->partition[i] = regroup(binder, query, over->partition[i]);
+    for (size_t i = 0; i < over->order_count; i++) {
+        copy->order[i] = over->order[i];
+        copy->order[i].expr = regroup(binder, query, over->order[i].expr);
+    }
+    return copy;
+}
+
+static struct sql_expr *regroup(
     struct sql_binder *binder, const struct sql_query *query, struct sql_expr *expr)
 {
     struct sql_expr *leaf = find_leaf(binder, query, expr);
@@ -58,13 +78,17 @@ static struct sql_expr *regroup(
             (int)name.len, (const char *)name.data);
         return expr;
     }
-    if (!expr->arg_count)
+    if (!expr->arg_count && !expr->over)
         return expr;
     struct sql_expr *copy = sql_new(binder->arena, sizeof(*copy));
     *copy = *expr;
-    copy->args = sql_new(binder->arena, expr->arg_count * sizeof(*copy->args));
+    copy->args = sql_new(binder->arena, (expr->arg_count + 1) * sizeof(*copy->args));
     for (size_t i = 0; i < expr->arg_count; i++)
         copy->args[i] = regroup(binder, query, expr->args[i]);
+    if (expr->over)
+        copy->over = regroup_over(binder, query, expr->over);
+    if (expr->over && expr->filter)
+        copy->filter = regroup(binder, query, expr->filter);
     return copy;
 }
 

@@ -14,6 +14,7 @@ enum {
     SQL_TREE_MAX = 128 << 20, /* bytes of the arena; the rest is for the steps after the binder */
     SQL_NODES_MAX = 2 << 20,  /* limit of expression nodes; a shared node counts per use */
     SQL_DEPTH_MAX = 100,      /* expressions and queries inside each other */
+    SQL_NAMES_MAX = 1000,     /* queries of a WITH, and windows of a WINDOW */
 };
 
 /* Parse the first statement of `text`, to its semicolon or to the end. The arena and the text must
@@ -75,6 +76,11 @@ bool parse_enter(struct sql_parser *parser);
 struct sql_expr *parse_expr(struct sql_parser *parser);
 struct sql_expr **parse_exprs(struct sql_parser *parser, size_t *ret_count);
 struct sql_order *parse_order(struct sql_parser *parser, size_t *ret_count);
+struct sql_over *parse_over(struct sql_parser *parser);
+/* Parse the definitions after the word WINDOW. */
+void parse_windows(struct sql_parser *parser, struct sql_query *query);
+/* Take IGNORE NULLS or RESPECT NULLS, if one of them follows. */
+void parse_null_treatment(struct sql_parser *parser, struct sql_expr *call);
 struct sql_query *parse_query(struct sql_parser *parser);
 struct sql_from *parse_from(struct sql_parser *parser);
 

@@ -117,44 +117,6 @@ static struct sql_expr *parse_literal(struct sql_parser *parser)
 
 /* ---- calls ----------------------------------------------------------------------------------- */
 
-static struct bytes parse_frame(struct sql_parser *parser)
-{
-    static const char *const words[] = { "rows", "range", "groups", "between", "and", "unbounded",
-        "preceding", "following", "current", "row" };
-    struct out text = { 0 };
-    while (!parse_sees_sign(parser, 0, ")") && parser->token->kind != TOKEN_END) {
-        size_t i = 0;
-        while (i < ARRAY_COUNT(words) && !parse_word(parser, words[i]))
-            i++;
-        if (i < ARRAY_COUNT(words))
-            out_printf(&text, " %s", words[i]);
-        else if (parse_sees_word(parser, 0, "interval"))
-            out_printf(&text, " %lld", (long long)parse_interval(parser));
-        else if (parser->token->kind == TOKEN_NUMBER)
-            out_printf(&text, " %lld", (long long)parse_number(parser)->constant.i);
-        else
-            parse_expected(parser, "the frame of a window, such as ROWS 5 PRECEDING");
-    }
-    struct bytes frame = bytes_of("", 0);
-    if (text.len)
-        frame = bytes_of(arena_copy(parser->arena, text.data, text.len), text.len);
-    out_done(&text);
-    return frame;
-}
-
-static struct sql_over *parse_over(struct sql_parser *parser)
-{
-    struct sql_over *over = sql_new(parser->arena, sizeof(*over));
-    parse_need_sign(parser, "(");
-    if (parse_words(parser, "partition", "by"))
-        over->partition = parse_exprs(parser, &over->partition_count);
-    if (parse_words(parser, "order", "by"))
-        over->order = parse_order(parser, &over->order_count);
-    over->frame = parse_frame(parser);
-    parse_need_sign(parser, ")");
-    return over;
-}
-
 /* Parse what follows the name of a function. */
 static struct sql_expr *parse_call(struct sql_parser *parser)
 {
@@ -177,8 +139,10 @@ static struct sql_expr *parse_call(struct sql_parser *parser)
         do
             add_arg(parser, call, parse_expr(parser));
         while (parse_sign(parser, ","));
+        parse_null_treatment(parser, call);
     }
     parse_need_sign(parser, ")");
+    parse_null_treatment(parser, call);
     if (parse_sees_word(parser, 0, "filter") && parse_sees_sign(parser, 1, "(")) {
         parser->token += 2;
         parse_need_word(parser, "where");

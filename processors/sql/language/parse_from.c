@@ -102,7 +102,8 @@ static void parse_window_clause(struct sql_parser *parser, struct sql_from *from
 static void parse_alias(struct sql_parser *parser, struct sql_from *from)
 {
     bool given = parse_word(parser, "as");
-    bool clause = parse_sees_word(parser, 0, "window") && window_kind(parser->token + 1);
+    bool clause = parse_sees_word(parser, 0, "window") &&
+                  (window_kind(parser->token + 1) || parse_sees_word(parser, 2, "as"));
     if (given || (parse_sees_name(parser) && !clause && !parse_sees_word(parser, 0, "partition")))
         from->alias = parse_name(parser, "another name for the relation");
     if (from->alias.len && parse_sees_sign(parser, 0, "("))

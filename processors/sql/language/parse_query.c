@@ -62,6 +62,8 @@ static struct sql_query *parse_select(struct sql_parser *parser)
         query->groups = parse_exprs(parser, &query->group_count);
     if (parse_word(parser, "having"))
         query->having = parse_expr(parser);
+    if (parse_word(parser, "window"))
+        parse_windows(parser, query);
     query->place.end = parser->token > parser->tokens ? parser->token[-1].end : query->place.at;
     return query;
 }
@@ -96,8 +98,10 @@ static enum sql_set parse_set(struct sql_parser *parser)
         return SET_UNION;
     }
     if (parse_word(parser, "intersect"))
-        return SET_INTERSECT;
-    return parse_word(parser, "except") ? SET_EXCEPT : SET_NONE;
+        return parse_word(parser, "all") ? SET_INTERSECT_ALL : SET_INTERSECT;
+    if (parse_word(parser, "except"))
+        return parse_word(parser, "all") ? SET_EXCEPT_ALL : SET_EXCEPT;
+    return SET_NONE;
 }
 
 /* Parse ORDER BY, LIMIT and OFFSET. */

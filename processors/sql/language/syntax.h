@@ -38,13 +38,55 @@ struct sql_order {
     bool descending, nulls_first;
 };
 
+enum sql_over_function {
+    OVER_AGGREGATE, /* see sql_expr.aggregate */
+    OVER_ROW_NUMBER,
+    OVER_RANK,
+    OVER_DENSE_RANK,
+    OVER_NTILE,
+    OVER_PERCENT_RANK,
+    OVER_CUME_DIST,
+    OVER_LAG, /* args: value [, BIGINT distance [, default of the value's type]] */
+    OVER_LEAD,
+    OVER_FIRST_VALUE,
+    OVER_LAST_VALUE,
+    OVER_NTH_VALUE,
+};
+
+enum sql_frame_unit { FRAME_RANGE, FRAME_ROWS, FRAME_GROUPS };
+
+/* One end of a frame. */
+struct sql_bound {
+    enum sql_bound_kind {
+        BOUND_FIRST, /* UNBOUNDED PRECEDING */
+        BOUND_PRECEDING,
+        BOUND_CURRENT,
+        BOUND_FOLLOWING,
+        BOUND_LAST, /* UNBOUNDED FOLLOWING */
+    } kind;
+    /* Of PRECEDING and FOLLOWING. After bind.h, a literal from 0 on. For ROWS and GROUPS it is a
+     * BIGINT. For RANGE it has the type of the only ORDER BY key, or is an interval (also of months)
+     * if that is a TIMESTAMP or a TIME. */
+    struct sql_expr *offset;
+};
+
 /* OVER (PARTITION BY ... ORDER BY ... frame) */
 struct sql_over {
+    struct bytes base; /* the named window that bind.h completes this one from; or empty */
     struct sql_expr **partition;
     size_t partition_count;
     struct sql_order *order;
     size_t order_count;
-    struct bytes frame; /* as SQL text; empty: the default */
+    bool framed; /* if not, the frame is RANGE from BOUND_FIRST to BOUND_CURRENT */
+    enum sql_frame_unit unit;
+    struct sql_bound start, end;
+    enum sql_over_function function; /* set by bind.h */
+};
+
+/* WINDOW name AS (...) */
+struct sql_named_over {
+    struct bytes name;
+    struct sql_over *over;
 };
 
 struct sql_expr {
@@ -57,6 +99,7 @@ struct sql_expr {
     struct sql_value constant;
     struct sql_query *query;
     bool distinct;           /* COUNT(DISTINCT x) */
+    bool ignore_nulls;       /* LAG(x) IGNORE NULLS */
     struct sql_expr *filter; /* FILTER (WHERE x) */
     struct sql_over *over;
 
@@ -137,7 +180,17 @@ struct sql_item {
 };
 
 enum sql_emit { EMIT_DEFAULT, EMIT_CHANGES, EMIT_FINAL, EMIT_EVERY };
-enum sql_set { SET_NONE, SET_UNION, SET_UNION_ALL, SET_INTERSECT, SET_EXCEPT };
+/* A chain of set operations is computed from left to right. The parser puts operands that must be
+ * computed first into subqueries. */
+enum sql_set {
+    SET_NONE,
+    SET_UNION,
+    SET_UNION_ALL,
+    SET_INTERSECT,
+    SET_INTERSECT_ALL,
+    SET_EXCEPT,
+    SET_EXCEPT_ALL,
+};
 
 struct sql_with {
     struct bytes name;
@@ -163,10 +216,12 @@ struct sql_query {
     struct sql_expr **groups;
     size_t group_count;
     struct sql_expr *having;
+    struct sql_named_over *windows;
+    size_t window_count;
     struct sql_expr **values; /* VALUES (...), (...): all values, in place of a SELECT list */
     size_t value_count, row_count;
 
-    enum sql_set set; /* how `other` is combined with the queries before it */
+    enum sql_set set; /* how this query is combined with the ones before it */
     struct sql_query *other;
 
     struct sql_order *order;

@@ -7,6 +7,9 @@
 #include "protocol/base/bytes.h"
 #include "protocol/text/c_locale.h"
 
+/* The arguments for the format %.*s. */
+#define BYTES_ARG(bytes) (int)(bytes).len, (const char *)(bytes).data
+
 static inline bool word_equal(struct bytes word, const char *text)
 {
     size_t len = strlen(text);
