@@ -17,7 +17,7 @@
     return name
 
 /* Each table ends with a NULL name. */
-extern const struct sql_function sql_operators[], sql_number_functions[], sql_text_functions[],
-    sql_time_functions[], sql_json_functions[], sql_regexp_functions[];
+extern const struct sql_function sql_operators[], sql_number_functions[], sql_math_functions[],
+    sql_text_functions[], sql_time_functions[], sql_json_functions[], sql_regexp_functions[];
 
 #endif

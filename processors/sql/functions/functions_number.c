@@ -1,13 +1,19 @@
-/* functions_number.c - functions of numbers, and those that choose one of their arguments. */
+/* functions_number.c - rounding, signs and bits, and functions that choose an argument. */
 #include <math.h>
+#include <stdio.h>
 #include <xxhash.h>
 
 #include "processors/sql/functions/functions.h"
+#include "processors/sql/language/decimal.h"
 #include "protocol/text/c_locale.h"
 
 /* Variants of the functions. */
-enum { TO_NEAREST, TO_FLOOR, TO_CEILING };
 enum { LEAST, GREATEST };
+enum { BITS_AND, BITS_OR, BITS_XOR, BITS_LEFT, BITS_RIGHT };
+
+enum { PLACES_MAX = 400 }; /* rounding to more places, or to fewer than minus this, is the same */
+
+/* ---- signs ----------------------------------------------------------------------------------- */
 
 static struct sql_value absolute_int(const struct sql_expr *expr, struct sql_frame *frame)
 {
@@ -16,68 +22,122 @@ static struct sql_value absolute_int(const struct sql_expr *expr, struct sql_fra
                             : value_int(a.i < 0 ? -a.i : a.i);
 }
 
-static struct sql_value same_int(const struct sql_expr *expr, struct sql_frame *frame)
-{
-    return sql_run(expr->args[0], frame);
-}
-
-#define DEFINE_MATH(function_name, call)                                                           \
-    static struct sql_value function_name(const struct sql_expr *expr, struct sql_frame *frame)    \
-    {                                                                                              \
-        SQL_ARG(a, 0);                                                                             \
-        double result = call(a.d);                                                                 \
-        return isnan(result) && !isnan(a.d)                                                        \
-                   ? sql_row_fails(frame, "%s(%s) is not a number", expr->function->name,          \
-                         c_format_double("%g", a.d).text)                                          \
-                   : value_double(result);                                                         \
-    }
-DEFINE_MATH(absolute_double, fabs)
-DEFINE_MATH(floor_double, floor)
-DEFINE_MATH(ceil_double, ceil)
-DEFINE_MATH(round_double, round)
-DEFINE_MATH(square_root, sqrt)
-DEFINE_MATH(exponential, exp)
-DEFINE_MATH(logarithm, log)
-DEFINE_MATH(logarithm_10, log10)
-
-static struct sql_value power(const struct sql_expr *expr, struct sql_frame *frame)
+static struct sql_value absolute_decimal(const struct sql_expr *expr, struct sql_frame *frame)
 {
     SQL_ARG(a, 0);
-    SQL_ARG(b, 1);
-    return value_double(pow(a.d, b.d));
+    sql_wide number = sql_decimal_get(a);
+    return number < 0 ? sql_decimal_value(&frame->scratch, -number, expr->type) : a;
 }
 
-/* ROUND(x, digits) */
-static struct sql_value round_to(const struct sql_expr *expr, struct sql_frame *frame)
+static struct sql_value absolute_double(const struct sql_expr *expr, struct sql_frame *frame)
 {
     SQL_ARG(a, 0);
-    SQL_ARG(digits, 1);
-    if (digits.i > 15 || !isfinite(a.d))
-        return a;
-    double scale = pow(10, (double)(digits.i < -300 ? -300 : digits.i)), scaled = a.d * scale;
-    return value_double(isfinite(scaled) ? round(scaled) / scale : a.d);
-}
-
-/* ROUND, FLOOR and CEIL of a DECIMAL: the result has the same scale. */
-static struct sql_value round_decimal(const struct sql_expr *expr, struct sql_frame *frame)
-{
-    SQL_ARG(a, 0);
-    int64_t one = 1;
-    for (int i = 0; i < expr->args[0]->type.scale; i++)
-        one *= 10;
-    int64_t whole = a.i / one * one, rest = a.i - whole;
-    switch (expr->function->variant) {
-    case TO_FLOOR: whole -= rest < 0 ? one : 0; break;
-    case TO_CEILING: whole += rest > 0 ? one : 0; break;
-    default: whole += rest * 2 >= one && rest ? one : rest * 2 <= -one && rest ? -one : 0;
-    }
-    return value_int(whole);
+    return value_double(fabs(a.d));
 }
 
 static struct sql_value sign_of(const struct sql_expr *expr, struct sql_frame *frame)
 {
     SQL_ARG(a, 0);
-    return value_int((a.d > 0) - (a.d < 0));
+    return isnan(a.d) ? sql_row_fails(frame, "NaN has no sign") : value_int((a.d > 0) - (a.d < 0));
+}
+
+/* ---- rounding: the variant is an enum sql_rounding ------------------------------------------- */
+
+static struct sql_value same_int(const struct sql_expr *expr, struct sql_frame *frame)
+{
+    return sql_run(expr->args[0], frame);
+}
+
+/* Return the number of decimal places that a call asks for, or NULL. */
+static struct sql_value places_of(const struct sql_expr *expr, struct sql_frame *frame)
+{
+    if (expr->arg_count == 1)
+        return value_int(0);
+    SQL_ARG(places, 1);
+    if (places.i > PLACES_MAX || places.i < -PLACES_MAX)
+        return value_int(places.i < 0 ? -PLACES_MAX : PLACES_MAX);
+    return places;
+}
+
+static struct sql_value round_decimal(const struct sql_expr *expr, struct sql_frame *frame)
+{
+    SQL_ARG(a, 0);
+    struct sql_value places = places_of(expr, frame);
+    if (value_is_null(places))
+        return places;
+    sql_wide number = sql_decimal_get(a);
+    int from = expr->args[0]->type.scale, to = places.i < from ? (int)places.i : from;
+    if (!sql_decimal_rescale(&number, from, to, (enum sql_rounding)expr->function->variant) ||
+        !sql_decimal_rescale(&number, to, expr->type.scale, ROUND_NEVER))
+        return sql_number_overflows(frame, expr->type);
+    return sql_decimal_result(frame, number, expr->type);
+}
+
+static struct sql_value round_whole(const struct sql_expr *expr, struct sql_frame *frame)
+{
+    static double (*const calls[])(double) = { [ROUND_HALF_AWAY] = round,
+        [ROUND_TO_ZERO] = trunc,
+        [ROUND_FLOOR] = floor,
+        [ROUND_CEILING] = ceil };
+    SQL_ARG(a, 0);
+    return value_double(calls[expr->function->variant](a.d));
+}
+
+/* Round the digits with which a DOUBLE is printed. Multiplying would cut 0.29 to 0.28. */
+static double round_printed(double value, int places, enum sql_rounding rounding)
+{
+    char text[32];
+    sql_wide number;
+    if (!sql_decimal_from_double(value, places, rounding, &number) || number != (int64_t)number)
+        return value; /* it has no digits there */
+    (void)snprintf(text, sizeof(text), "%llde%d", (long long)number, -places);
+    return c_strtod(text, NULL);
+}
+
+static struct sql_value round_double(const struct sql_expr *expr, struct sql_frame *frame)
+{
+    const struct sql_expr *arg = expr->args[0];
+    enum sql_rounding rounding = (enum sql_rounding)expr->function->variant;
+    SQL_ARG(a, 0);
+    struct sql_value places = places_of(expr, frame);
+    if (value_is_null(places))
+        return places;
+    bool was_decimal = arg->kind == EXPR_CAST && arg->args[0]->type.kind == SQL_DECIMAL;
+    if (rounding != ROUND_HALF_AWAY || was_decimal || places.i < 0 ||
+        places.i > SQL_NARROW_DIGITS_MAX)
+        return value_double(round_printed(a.d, (int)places.i, rounding));
+    double scale = (double)(int64_t)sql_powers_of_ten[places.i], scaled = a.d * scale;
+    return fabs(scaled) < (double)SQL_DOUBLE_WHOLE_MAX ? value_double(round(scaled) / scale) : a;
+}
+
+/* ---- bits ------------------------------------------------------------------------------------ */
+
+static struct sql_value combine_bits(const struct sql_expr *expr, struct sql_frame *frame)
+{
+    int variant = expr->function->variant;
+    SQL_ARG(a, 0);
+    SQL_ARG(b, 1);
+    if (variant >= BITS_LEFT && (b.i < 0 || b.i > 63))
+        return sql_row_fails(frame, "a shift needs 0 to 63 bits, not %lld", (long long)b.i);
+    switch (variant) {
+    case BITS_AND: return value_int(a.i & b.i);
+    case BITS_OR: return value_int(a.i | b.i);
+    case BITS_XOR: return value_int(a.i ^ b.i);
+    case BITS_LEFT: return value_int((int64_t)((uint64_t)a.i << b.i));
+    default: return value_int(a.i >> b.i);
+    }
+}
+
+static struct sql_value invert_bits(const struct sql_expr *expr, struct sql_frame *frame)
+{
+    SQL_ARG(a, 0);
+    return value_int(~a.i);
+}
+
+static struct sql_value count_bits(const struct sql_expr *expr, struct sql_frame *frame)
+{
+    SQL_ARG(a, 0);
+    return value_int(__builtin_popcountll((uint64_t)a.i));
 }
 
 /* ---- choices --------------------------------------------------------------------------------- */
@@ -100,6 +160,11 @@ static struct sql_value null_if(const struct sql_expr *expr, struct sql_frame *f
 static struct sql_value if_else(const struct sql_expr *expr, struct sql_frame *frame)
 {
     return sql_run(expr->args[value_is_true(sql_run(expr->args[0], frame)) ? 1 : 2], frame);
+}
+
+static struct sql_value if_not_null(const struct sql_expr *expr, struct sql_frame *frame)
+{
+    return sql_run(expr->args[value_is_null(sql_run(expr->args[0], frame)) ? 2 : 1], frame);
 }
 
 /* Evaluate GREATEST or LEAST. The result is NULL if any argument is NULL. */
@@ -126,35 +191,52 @@ static struct sql_value hash(const struct sql_expr *expr, struct sql_frame *fram
     return value_int(result);
 }
 
+/* The rows of a function that rounds. A BIGINT with places becomes a DECIMAL, to stay exact. */
+#define ROUNDING(name, whole, rounding, help)                                                      \
+    { name, "i>i", same_int, help }, { name, "m>R", round_decimal, .variant = (rounding) },        \
+        { name, "d>d", whole, .variant = (rounding) },                                             \
+        { name, "di>d", round_double, .variant = (rounding) },                                     \
+    {                                                                                              \
+        name, "mi>R", round_decimal, .variant = (rounding), .not_in_dialect_7 = true               \
+    }
+
 const struct sql_function sql_number_functions[] = {
     { "abs", "i>i", absolute_int, "ABS(x): the number without its sign" },
-    { "abs", "m>1", absolute_int },
+    { "abs", "m>1", absolute_decimal },
     { "abs", "d>d", absolute_double },
-    { "round", "i>i", same_int },
-    { "round", "m>1", round_decimal, .variant = TO_NEAREST },
-    { "round", "d>d", round_double, "ROUND(x [, digits]): the nearest number; .5 away from zero" },
-    { "round", "di>d", round_to },
-    { "floor", "i>i", same_int },
-    { "floor", "m>1", round_decimal, .variant = TO_FLOOR },
-    { "floor", "d>d", floor_double, "FLOOR(x): the next lower whole number" },
-    { "ceil", "i>i", same_int },
-    { "ceil", "m>1", round_decimal, .variant = TO_CEILING },
-    { "ceil", "d>d", ceil_double, "CEIL(x): the next higher whole number" },
-    { "ceiling", "i>i", same_int },
-    { "ceiling", "m>1", round_decimal, .variant = TO_CEILING },
-    { "ceiling", "d>d", ceil_double },
-    { "sqrt", "d>d", square_root, "SQRT(x): the square root" },
-    { "exp", "d>d", exponential, "EXP(x): e to the power of x" },
-    { "ln", "d>d", logarithm, "LN(x): the natural logarithm" },
-    { "log10", "d>d", logarithm_10, "LOG10(x): the logarithm to the base 10" },
-    { "power", "dd>d", power, "POWER(x, y): x to the power of y" },
     { "sign", "d>i", sign_of, "SIGN(x): -1, 0 or 1" },
+    { "signum", "d>i", sign_of },
+    ROUNDING("round", round_whole, ROUND_HALF_AWAY,
+        "ROUND(x [, digits]): the nearest number; .5 away from zero"),
+    ROUNDING("bround", round_double, ROUND_HALF_EVEN,
+        "BROUND(x [, digits]): the nearest number; .5 to the even one"),
+    ROUNDING("round_even", round_double, ROUND_HALF_EVEN, NULL),
+    ROUNDING("floor", round_whole, ROUND_FLOOR, "FLOOR(x [, digits]): rounded down"),
+    ROUNDING("ceil", round_whole, ROUND_CEILING, "CEIL(x [, digits]): rounded up"),
+    ROUNDING("ceiling", round_whole, ROUND_CEILING, NULL),
+    ROUNDING("trunc", round_whole, ROUND_TO_ZERO, "TRUNC(x [, digits]): rounded toward zero"),
+    ROUNDING("truncate", round_whole, ROUND_TO_ZERO, NULL),
+    { "bitand", "ii>i", combine_bits, "BITAND(x, y): the bits that both have",
+        .variant = BITS_AND },
+    { "bitor", "ii>i", combine_bits, "BITOR(x, y): the bits that either has", .variant = BITS_OR },
+    { "bitxor", "ii>i", combine_bits, "BITXOR(x, y): the bits that differ", .variant = BITS_XOR },
+    { "xor", "ii>i", combine_bits, .variant = BITS_XOR },
+    { "bitnot", "i>i", invert_bits, "BITNOT(x): all 64 bits inverted" },
+    { "bit_count", "i>i", count_bits, "BIT_COUNT(x): how many of its 64 bits are set" },
+    { "shiftleft", "ii>i", combine_bits, "SHIFTLEFT(x, n): its 64 bits moved to the left",
+        .variant = BITS_LEFT },
+    { "shiftright", "ii>i", combine_bits,
+        "SHIFTRIGHT(x, n): its bits moved to the right, keeping the sign", .variant = BITS_RIGHT },
     { "coalesce", "*+>*", coalesce, "COALESCE(a, b, ...): the first one that is not NULL" },
     { "ifnull", "**>*", coalesce },
+    { "nvl", "**>*", coalesce },
+    { "nvl2", ".**>*", if_not_null, "NVL2(x, a, b): a if x is not NULL, otherwise b" },
     { "nullif", "**>1", null_if, "NULLIF(a, b): NULL if both are equal, otherwise a" },
     { "if", "b**>*", if_else, "IF(condition, a, b): a if the condition is true, otherwise b" },
-    { "greatest", "*+>*", extreme, "GREATEST(a, b, ...): the greatest one", .variant = GREATEST },
-    { "least", "*+>*", extreme, "LEAST(a, b, ...): the least one", .variant = LEAST },
+    { "greatest", "*+>*", extreme, "GREATEST(a, b, ...): the greatest one; NULL if one is NULL",
+        .variant = GREATEST },
+    { "least", "*+>*", extreme, "LEAST(a, b, ...): the least one; NULL if one is NULL",
+        .variant = LEAST },
     { "hash", ".>i", hash, "HASH(x): a number from 0 on that depends on x only, for samples" },
     { 0 },
 };

@@ -1,12 +1,12 @@
 /* operators.c - the operators, as functions. See functions.h. */
 #include <math.h>
-#include <xxhash.h>
 
 #include "processors/sql/functions/functions.h"
+#include "processors/sql/language/decimal.h"
 
 /* ---- arithmetic ------------------------------------------------------------------------------ */
 
-/* Define an operator with an overflow check, for BIGINT, DECIMAL, TIMESTAMP and INTERVAL. */
+/* Define an operator with an overflow check, for BIGINT, TIMESTAMP and INTERVAL. */
 #define DEFINE_INT(name, check, text)                                                              \
     static struct sql_value name##_int(const struct sql_expr *expr, struct sql_frame *frame)       \
     {                                                                                              \
@@ -66,6 +66,13 @@ static struct sql_value modulo_double(const struct sql_expr *expr, struct sql_fr
     return b.d == 0 ? sql_row_fails(frame, "division by zero") : value_double(fmod(a.d, b.d));
 }
 
+static struct sql_value try_divide(const struct sql_expr *expr, struct sql_frame *frame)
+{
+    SQL_ARG(a, 0);
+    SQL_ARG(b, 1);
+    return b.d == 0 ? value_null() : value_double(a.d / b.d);
+}
+
 static struct sql_value negate_int(const struct sql_expr *expr, struct sql_frame *frame)
 {
     SQL_ARG(a, 0);
@@ -77,6 +84,58 @@ static struct sql_value negate_double(const struct sql_expr *expr, struct sql_fr
 {
     SQL_ARG(a, 0);
     return value_double(-a.d);
+}
+
+/* ---- arithmetic of DECIMAL ------------------------------------------------------------------- */
+
+/* Convert an operand to the scale of the result. Returns false after an overflow. */
+static bool scaled(const struct sql_expr *expr, size_t index, struct sql_value value, sql_wide *ret)
+{
+    int scale = expr->args[index]->type.scale;
+    *ret = sql_decimal_get(value);
+    return scale == expr->type.scale ||
+           sql_decimal_rescale(ret, scale, expr->type.scale, ROUND_NEVER);
+}
+
+/* Add or subtract. The variant is the sign of the second operand. */
+static struct sql_value add_decimal(const struct sql_expr *expr, struct sql_frame *frame)
+{
+    sql_wide x, y;
+    SQL_ARG(a, 0);
+    SQL_ARG(b, 1);
+    if (!scaled(expr, 0, a, &x) || !scaled(expr, 1, b, &y) ||
+        __builtin_add_overflow(x, expr->function->variant < 0 ? -y : y, &x))
+        return sql_number_overflows(frame, expr->type);
+    return sql_decimal_result(frame, x, expr->type);
+}
+
+static struct sql_value multiply_decimal(const struct sql_expr *expr, struct sql_frame *frame)
+{
+    sql_wide product;
+    SQL_ARG(a, 0);
+    SQL_ARG(b, 1);
+    if (a.tag == VALUE_INT && b.tag == VALUE_INT)
+        product = (sql_wide)a.i * b.i;
+    else if (__builtin_mul_overflow(sql_decimal_get(a), sql_decimal_get(b), &product))
+        return sql_number_overflows(frame, expr->type);
+    return sql_decimal_result(frame, product, expr->type);
+}
+
+static struct sql_value modulo_decimal(const struct sql_expr *expr, struct sql_frame *frame)
+{
+    sql_wide x, y;
+    SQL_ARG(a, 0);
+    SQL_ARG(b, 1);
+    if (!scaled(expr, 0, a, &x) || !scaled(expr, 1, b, &y))
+        return sql_number_overflows(frame, expr->type);
+    return y ? sql_decimal_result(frame, x % y, expr->type)
+             : sql_row_fails(frame, "division by zero");
+}
+
+static struct sql_value negate_decimal(const struct sql_expr *expr, struct sql_frame *frame)
+{
+    SQL_ARG(a, 0);
+    return sql_decimal_value(&frame->scratch, -sql_decimal_get(a), expr->type);
 }
 
 /* ---- comparison ------------------------------------------------------------------------------ */
@@ -171,23 +230,23 @@ static struct sql_value concatenate(const struct sql_expr *expr, struct sql_fram
 
 const struct sql_function sql_operators[] = {
     { "+", "ii>i", add_int },
-    { "+", "mm>m", add_int },
+    { "+", "mm>m", add_decimal, .variant = 1 },
     { "+", "dd>d", add_double },
     { "+", "tn>t", add_int },
     { "+", "nt>t", add_int },
     { "+", "nn>n", add_int },
     { "-", "ii>i", subtract_int },
-    { "-", "mm>m", subtract_int },
+    { "-", "mm>m", add_decimal, .variant = -1 },
     { "-", "dd>d", subtract_double },
     { "-", "tn>t", subtract_int },
     { "-", "tt>n", subtract_int },
     { "-", "nn>n", subtract_int },
     { "-", "i>i", negate_int },
-    { "-", "m>1", negate_int },
+    { "-", "m>1", negate_decimal },
     { "-", "d>d", negate_double },
     { "-", "n>n", negate_int },
     { "*", "ii>i", multiply_int },
-    { "*", "mm>M", multiply_int },
+    { "*", "mm>M", multiply_decimal },
     { "*", "dd>d", multiply_double },
     { "*", "ni>n", multiply_int },
     { "*", "in>n", multiply_int },
@@ -195,7 +254,12 @@ const struct sql_function sql_operators[] = {
     { "/", "dd>d", divide_double },
     { "/", "ni>n", divide_int },
     { "%", "ii>i", modulo_int },
+    { "%", "mm>m", modulo_decimal, .not_in_dialect_7 = true },
     { "%", "dd>d", modulo_double },
+    { "mod", "ii>i", modulo_int, "MOD(x, y): x % y, the remainder with the sign of x" },
+    { "mod", "mm>m", modulo_decimal },
+    { "mod", "dd>d", modulo_double },
+    { "try_divide", "dd>d", try_divide, "TRY_DIVIDE(x, y): x / y as a DOUBLE; NULL if y is 0" },
     { "=", "**>b", equal },
     { "<>", "**>b", not_equal },
     { "<", "**>b", less },

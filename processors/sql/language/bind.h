@@ -72,7 +72,18 @@ void bind_condition(struct sql_binder *binder, struct sql_expr *expr, const char
 struct sql_expr *bind_cast(struct sql_binder *binder, struct sql_expr *expr, struct sql_type type);
 /* Widen the type of `common` so that it can also hold the value of `next`. Zero `common` before the
  * first call. Returns false if the two have no common type. */
-bool bind_widen(struct sql_expr *common, const struct sql_expr *next);
+bool bind_widen(
+    const struct sql_binder *binder, struct sql_expr *common, const struct sql_expr *next);
+/* bind_widen for a number, if `common` is a number or has no type yet: bind_numbers.c. */
+void bind_widen_number(
+    const struct sql_binder *binder, struct sql_expr *common, const struct sql_expr *next);
+/* Return the kind of an argument. For a literal with a point, it depends on the other ones. */
+enum sql_kind bind_arg_kind(const struct sql_expr *call, size_t index);
+/* Finish a call whose function takes a DECIMAL as its first argument. */
+void bind_decimal_call(struct sql_binder *binder, struct sql_expr *call);
+/* If a conversion of BIGINT to DOUBLE could change how these operands compare, replace them by
+ * BYTES that compare exactly, and return true. */
+bool bind_exact_comparison(struct sql_binder *binder, struct sql_expr **args, size_t count);
 /* Choose the function of a call whose arguments are bound. */
 void bind_function(struct sql_binder *binder, struct sql_expr *expr);
 struct sql_type bind_array_of(struct sql_binder *binder, struct sql_type element);
@@ -89,7 +100,7 @@ bool sql_expr_equal(const struct sql_expr *a, const struct sql_expr *b);
 void bind_fail(struct sql_binder *binder, struct sql_place place, const char *format, ...)
     PRINTF_LIKE(3, 4);
 
-/* The functions that compute special expressions: run.c. */
+/* The functions that compute special expressions: run.c and cast.c. */
 struct sql_value run_case(const struct sql_expr *expr, struct sql_frame *frame);
 struct sql_value run_cast(const struct sql_expr *expr, struct sql_frame *frame);
 struct sql_value run_in(const struct sql_expr *expr, struct sql_frame *frame);

@@ -39,7 +39,10 @@ static void set_aggregate_type(
             bind_fail(binder, expr->place, "%.*s needs numbers", (int)expr->names[0].len,
                 (const char *)expr->names[0].data);
         expr->type = kind == AGGREGATE_AVG     ? sql_type_of(SQL_DOUBLE)
-                     : arg.kind == SQL_DECIMAL ? sql_decimal(SQL_DECIMAL_DIGITS_MAX, arg.scale)
+                     : arg.kind == SQL_DECIMAL ? sql_decimal(binder->dialect_7 && !sql_is_wide(arg)
+                                                                 ? SQL_NARROW_DIGITS_MAX
+                                                                 : SQL_DECIMAL_DIGITS_MAX,
+                                                     arg.scale)
                                                : arg;
         if (kind == AGGREGATE_AVG && arg.kind != SQL_DOUBLE && arg.kind != SQL_NULL)
             expr->args[0] = bind_cast(binder, expr->args[0], sql_type_of(SQL_DOUBLE));
@@ -144,7 +147,7 @@ static void bind_case(struct sql_binder *binder, struct sql_expr *expr)
             continue;
         }
         bind_expr(binder, expr->args[i]);
-        if (!*binder->error->text && !bind_widen(&common, expr->args[i]))
+        if (!*binder->error->text && !bind_widen(binder, &common, expr->args[i]))
             bind_fail(binder, expr->args[i]->place, "the results of CASE have different types");
     }
     for (size_t i = 1; i <= expr->arg_count && !*binder->error->text; i += 2) {
@@ -160,10 +163,13 @@ static void bind_in(struct sql_binder *binder, struct sql_expr *expr)
     struct sql_expr common = { 0 };
     for (size_t i = 0; i < expr->arg_count; i++) {
         bind_expr(binder, expr->args[i]);
-        if (!*binder->error->text && !bind_widen(&common, expr->args[i]))
+        if (!*binder->error->text && !bind_widen(binder, &common, expr->args[i]))
             bind_fail(
                 binder, expr->args[i]->place, "this value has another type than the first one");
     }
+    if (common.type.kind == SQL_DOUBLE &&
+        bind_exact_comparison(binder, expr->args, expr->arg_count))
+        common.type = expr->args[0]->type;
     for (size_t i = 0; i < expr->arg_count && !*binder->error->text; i++)
         expr->args[i] = bind_cast(binder, expr->args[i], common.type);
     expr->type = sql_type_of(SQL_BOOLEAN);
@@ -252,6 +258,9 @@ bool sql_expr_equal(const struct sql_expr *a, const struct sql_expr *b)
         b->over || !sql_type_equal(a->type, b->type) || !a->filter != !b->filter)
         return false;
     if (a->filter && !sql_expr_equal(a->filter, b->filter))
+        return false;
+    if (a->cast.length != b->cast.length || a->cast.bits != b->cast.bits ||
+        a->cast.pads != b->cast.pads || a->cast.tries != b->cast.tries)
         return false;
     if (a->kind == EXPR_COLUMN)
         return a->from == b->from && a->column == b->column;

@@ -72,13 +72,13 @@ static void convert_range(struct sql_binder *binder, struct sql_over *over, stru
         return;
     }
     struct sql_expr **key = &over->order[0].expr;
-    bool number = sql_is_number((*key)->type), fits = bind_widen(&common, *key);
+    bool number = sql_is_number((*key)->type), fits = bind_widen(binder, &common, *key);
     if ((*key)->type.kind == SQL_DATE)
         *key = bind_cast(binder, *key, sql_type_of(SQL_TIMESTAMP));
     for (size_t i = 0; i < ARRAY_COUNT(offsets); i++) {
         const struct sql_expr *offset = *offsets[i];
         if (offset)
-            fits &= number ? sql_is_number(offset->type) && bind_widen(&common, offset)
+            fits &= number ? sql_is_number(offset->type) && bind_widen(binder, &common, offset)
                            : measures(offset->type, (*key)->type);
     }
     if (!fits)
@@ -149,7 +149,7 @@ static void convert_args(
     }
     if (expr->arg_count == 3) {
         struct sql_expr common = { 0 };
-        if (!bind_widen(&common, args[0]) || !bind_widen(&common, args[2])) {
+        if (!bind_widen(binder, &common, args[0]) || !bind_widen(binder, &common, args[2])) {
             bind_fail(binder, args[2]->place, "the default of %s has another type than its value",
                 function->name);
             return;

@@ -123,7 +123,7 @@ static void bind_values(struct sql_binder *binder, struct sql_query *query)
         struct sql_expr common = { 0 };
         for (size_t row = 0; row < query->row_count; row++) {
             const struct sql_expr *value = query->values[row * width + i];
-            if (!bind_widen(&common, value))
+            if (!bind_widen(binder, &common, value))
                 bind_fail(binder, value->place, "the values of this column have different types");
         }
         for (size_t row = 0; row < query->row_count && !*binder->error->text; row++) {
@@ -247,7 +247,7 @@ static void unify_columns(struct sql_binder *binder, struct sql_query *first)
         struct sql_expr common = { 0 };
         for (const struct sql_query *one = first; one; one = one->other) {
             const struct sql_expr column = { .kind = EXPR_COLUMN, .type = one->columns[i].type };
-            if (bind_widen(&common, one->item_count ? one->items[i].expr : &column))
+            if (bind_widen(binder, &common, one->item_count ? one->items[i].expr : &column))
                 continue;
             bind_fail(binder, one->place, "the column %.*s has different types",
                 (int)first->columns[i].name.len, (const char *)first->columns[i].name.data);

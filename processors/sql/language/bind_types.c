@@ -20,10 +20,15 @@ struct sql_expr *bind_cast(struct sql_binder *binder, struct sql_expr *expr, str
     cast->type = type;
     cast->bound = true;
     cast->run = run_cast;
-    if (expr->kind != EXPR_LITERAL)
+    if (expr->kind != EXPR_LITERAL && !expr->exact.precision)
         return cast;
     struct sql_frame frame = { 0 };
     struct sql_value value = run_cast(cast, &frame);
+    if (expr->type.kind == SQL_VARCHAR && type.kind == SQL_DECIMAL &&
+        !sql_text_take(&frame.scratch, value_bytes(expr->constant), type, &value))
+        (void)sql_row_fails(&frame,
+            "this number has more digits than DECIMAL(%d,%d): write it without quotes",
+            type.precision, type.scale);
     if (!frame.failed) {
         cast->kind = EXPR_LITERAL;
         cast->run = run_literal;
@@ -46,18 +51,12 @@ static bool is_text_literal(const struct sql_expr *expr)
 static bool type_of_both(const struct sql_expr *a, const struct sql_expr *b, struct sql_type *ret)
 {
     struct sql_type x = a->type, y = b->type;
-    if (x.kind == y.kind && x.kind != SQL_DECIMAL) {
+    if (x.kind == y.kind) {
         *ret = x;
         return true;
     }
     if (x.kind == SQL_NULL || y.kind == SQL_NULL) {
         *ret = x.kind == SQL_NULL ? y : x;
-        return true;
-    }
-    if (sql_is_number(x) && sql_is_number(y)) {
-        uint8_t scale = x.scale > y.scale ? x.scale : y.scale;
-        bool real = x.kind == SQL_DOUBLE || y.kind == SQL_DOUBLE;
-        *ret = real ? sql_type_of(SQL_DOUBLE) : sql_decimal(SQL_DECIMAL_DIGITS_MAX, scale);
         return true;
     }
     if ((x.kind == SQL_DATE && y.kind == SQL_TIMESTAMP) ||
@@ -78,9 +77,13 @@ static bool type_of_both(const struct sql_expr *a, const struct sql_expr *b, str
     return false;
 }
 
-bool bind_widen(struct sql_expr *common, const struct sql_expr *next)
+bool bind_widen(
+    const struct sql_binder *binder, struct sql_expr *common, const struct sql_expr *next)
 {
-    if (!type_of_both(common, next, &common->type))
+    bool open = common->type.kind == SQL_NULL || is_text_literal(common);
+    if (sql_is_number(next->type) && (open || sql_is_number(common->type)))
+        bind_widen_number(binder, common, next);
+    else if (!type_of_both(common, next, &common->type))
         return false;
     if (next->type.kind != SQL_NULL && !is_text_literal(next))
         common->kind = EXPR_COLUMN; /* later string literals convert to this type */
@@ -97,9 +100,10 @@ static enum sql_kind letter_kind(char letter)
 }
 
 /* Return the cost of converting an argument to a signature letter's type, or -1 if impossible. */
-static int letter_cost(const struct sql_expr *arg, char letter)
+static int letter_cost(const struct sql_expr *call, size_t index, char letter)
 {
-    enum sql_kind kind = letter_kind(letter), have = (enum sql_kind)arg->type.kind;
+    const struct sql_expr *arg = call->args[index];
+    enum sql_kind kind = letter_kind(letter), have = bind_arg_kind(call, index);
     if (kind == SQL_NULL || have == kind)
         return 0;
     if (have == SQL_NULL)
@@ -138,11 +142,12 @@ static size_t args_min(const char *signature)
 }
 
 /* Find the common type of all arguments with the letter *. */
-static bool common_type(const struct sql_expr *expr, const char *signature, struct sql_type *ret)
+static bool common_type(const struct sql_binder *binder, const struct sql_expr *expr,
+    const char *signature, struct sql_type *ret)
 {
     struct sql_expr common = { 0 };
     for (size_t i = 0; i < expr->arg_count; i++) {
-        if (arg_letter(signature, i) == '*' && !bind_widen(&common, expr->args[i]))
+        if (arg_letter(signature, i) == '*' && !bind_widen(binder, &common, expr->args[i]))
             return false;
     }
     *ret = common.type;
@@ -150,7 +155,8 @@ static bool common_type(const struct sql_expr *expr, const char *signature, stru
 }
 
 /* Return the cost of a function for a call, or -1 if the arguments do not fit. */
-static int signature_cost(const struct sql_expr *expr, const char *signature)
+static int signature_cost(
+    const struct sql_binder *binder, const struct sql_expr *expr, const char *signature)
 {
     int cost = 0;
     struct sql_type common;
@@ -160,12 +166,12 @@ static int signature_cost(const struct sql_expr *expr, const char *signature)
         char letter = arg_letter(signature, i);
         int one = letter == 0                      ? -1
                   : letter == '*' || letter == 'e' ? 0
-                                                   : letter_cost(expr->args[i], letter);
+                                                   : letter_cost(expr, i, letter);
         if (one < 0)
             return -1;
         cost += one;
     }
-    return common_type(expr, signature, &common) ? cost : -1;
+    return common_type(binder, expr, signature, &common) ? cost : -1;
 }
 
 struct sql_type bind_array_of(struct sql_binder *binder, struct sql_type element)
@@ -209,11 +215,10 @@ static struct sql_type result_type(
     case '1': return expr->args[0]->type;
     case 'e': return nested_argument(expr)->fields[0].type;
     case 'f': return field_type(binder, expr);
-    case 'M': return sql_type_of(SQL_DECIMAL);
     case 'V': return bind_array_of(binder, sql_type_of(SQL_VARCHAR));
     case '*':
     case '[':
-        (void)common_type(expr, signature, &common);
+        (void)common_type(binder, expr, signature, &common);
         return letter == '*' ? common : bind_array_of(binder, common);
     default: return sql_type_of(letter_kind(letter));
     }
@@ -223,11 +228,9 @@ static struct sql_type result_type(
 static void convert_args(struct sql_binder *binder, struct sql_expr *expr, const char *signature)
 {
     struct sql_type common;
-    uint8_t scale = 0;
-    bool product = strchr(signature, '>')[1] == 'M';
-    (void)common_type(expr, signature, &common);
-    for (size_t i = 0; i < expr->arg_count; i++)
-        scale = expr->args[i]->type.scale > scale ? expr->args[i]->type.scale : scale;
+    if (strcmp(signature, "**>b") == 0 && bind_exact_comparison(binder, expr->args, 2))
+        return;
+    (void)common_type(binder, expr, signature, &common);
     for (size_t i = 0; i < expr->arg_count; i++) {
         char letter = arg_letter(signature, i);
         struct sql_type type = letter == '*'   ? common
@@ -235,11 +238,6 @@ static void convert_args(struct sql_binder *binder, struct sql_expr *expr, const
                                                : sql_type_of(letter_kind(letter));
         if (type.kind == SQL_NULL || expr->args[i]->type.kind == SQL_NULL)
             continue;
-        if (letter == 'm') {
-            uint8_t own = expr->args[i]->type.scale;
-            type =
-                sql_decimal(SQL_DECIMAL_DIGITS_MAX, product || expr->arg_count == 1 ? own : scale);
-        }
         if (type.kind == expr->args[i]->type.kind && sql_is_nested(type))
             continue;
         expr->args[i] = bind_cast(binder, expr->args[i], type);
@@ -249,6 +247,7 @@ static void convert_args(struct sql_binder *binder, struct sql_expr *expr, const
 /* ---- choosing -------------------------------------------------------------------------------- */
 
 struct choice {
+    const struct sql_binder *binder;
     const struct sql_expr *expr;
     const struct sql_function *best;
     int cost;
@@ -261,7 +260,9 @@ static void consider(void *context, const struct sql_function *function)
     if (!word_equal(choice->expr->names[0], function->name))
         return;
     choice->exists = true;
-    int cost = signature_cost(choice->expr, function->signature);
+    if (function->not_in_dialect_7 && choice->binder->dialect_7)
+        return;
+    int cost = signature_cost(choice->binder, choice->expr, function->signature);
     if (cost >= 0 && (!choice->best || cost < choice->cost)) {
         choice->best = function;
         choice->cost = cost;
@@ -308,7 +309,7 @@ static void refuse(struct sql_binder *binder, const struct sql_expr *expr)
 
 void bind_function(struct sql_binder *binder, struct sql_expr *expr)
 {
-    struct choice choice = { .expr = expr };
+    struct choice choice = { .binder = binder, .expr = expr };
     sql_each_function(consider, &choice);
     if (!choice.exists)
         refuse_unknown(binder, expr);
@@ -318,18 +319,12 @@ void bind_function(struct sql_binder *binder, struct sql_expr *expr)
         return;
     const char *signature = choice.best->signature;
     expr->function = choice.best;
+    if (signature[0] == 'm') {
+        bind_decimal_call(binder, expr);
+        return;
+    }
     convert_args(binder, expr, signature);
     expr->type = result_type(binder, expr, signature);
-    char result = strchr(signature, '>')[1];
-    if (result == 'm' || result == 'M') {
-        int scale = expr->args[0]->type.scale;
-        scale += result == 'M' ? expr->args[1]->type.scale : 0;
-        if (scale > SQL_DECIMAL_DIGITS_MAX)
-            bind_fail(binder, expr->place,
-                "the product has %d digits after the point, more than %d", scale,
-                SQL_DECIMAL_DIGITS_MAX);
-        expr->type = sql_decimal(SQL_DECIMAL_DIGITS_MAX, scale);
-    }
     expr->run = choice.best->run;
     const char *fault = choice.best->prepare && !*binder->error->text
                             ? choice.best->prepare(expr, binder->arena)

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "processors/sql/language/convert_time.h"
-#include "processors/sql/language/eval.h"
+#include "processors/sql/language/decimal.h"
 #include "processors/sql/language/nested.h"
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/words.h"
@@ -13,32 +13,7 @@
 #include "protocol/text/base64.h"
 #include "protocol/text/c_locale.h"
 
-static int64_t power_of_ten(int exponent)
-{
-    int64_t power = 1;
-    while (exponent-- > 0)
-        power *= 10;
-    return power;
-}
-
 /* ---- writing --------------------------------------------------------------------------------- */
-
-static void write_decimal(struct out *out, int64_t value, int scale)
-{
-    int64_t power = power_of_ten(scale);
-    uint64_t size = value < 0 ? 0 - (uint64_t)value : (uint64_t)value;
-    char digits[SQL_DECIMAL_DIGITS_MAX + 1];
-    if (value < 0)
-        out_text(out, "-");
-    json_write_int(out, (int64_t)(size / (uint64_t)power));
-    if (!scale)
-        return;
-    uint64_t rest = size % (uint64_t)power;
-    for (int i = scale - 1; i >= 0; i--, rest /= 10)
-        digits[i] = (char)('0' + rest % 10);
-    out_text(out, ".");
-    out_bytes(out, digits, (size_t)scale);
-}
 
 void sql_text_write(struct out *out, struct sql_value value, struct sql_type type)
 {
@@ -46,7 +21,7 @@ void sql_text_write(struct out *out, struct sql_value value, struct sql_type typ
         return;
     switch ((enum sql_kind)type.kind) {
     case SQL_BOOLEAN: out_text(out, value.i ? "true" : "false"); break;
-    case SQL_DECIMAL: write_decimal(out, value.i, type.scale); break;
+    case SQL_DECIMAL: sql_decimal_write(out, sql_decimal_get(value), type.scale); break;
     case SQL_DOUBLE:
         if (isfinite(value.d))
             json_write_double(out, value.d);
@@ -84,9 +59,10 @@ void sql_json_write(struct out *out, struct sql_value value, struct sql_type typ
         } else {
             json_write_string(out, value_bytes(value));
         }
-    } else if (type.kind == SQL_DOUBLE) {
+    } else if (type.kind == SQL_DOUBLE && isfinite(value.d)) {
         json_write_double(out, value.d);
-    } else if (type.kind == SQL_TIMESTAMP || type.kind == SQL_BYTES || sql_is_calendar(type)) {
+    } else if (type.kind == SQL_DOUBLE || type.kind == SQL_TIMESTAMP || type.kind == SQL_BYTES ||
+               sql_is_calendar(type)) {
         out_text(out, "\"");
         sql_text_write(out, value, type);
         out_text(out, "\"");
@@ -111,49 +87,21 @@ static struct bytes trimmed(struct bytes text)
  * number, is too large, or has nonzero digits beyond `scale` decimal places. */
 static bool read_scaled(struct bytes text, int scale, int64_t *ret)
 {
-    const uint8_t *at = text.data, *end = bytes_end(text);
-    bool negative = at < end && *at == '-', any = false, point = false;
-    sql_wide value = 0;
-    int after = 0;
-    long exponent = 0;
-    at += at < end && (*at == '-' || *at == '+');
-    for (; at < end && ((*at >= '0' && *at <= '9') || (*at == '.' && !point)); at++) {
-        if (*at == '.') {
-            point = true;
-            continue;
-        }
-        if (value > INT64_MAX && *at != '0')
-            return false;
-        any = true;
-        if (value <= INT64_MAX)
-            value = value * 10 + *at - '0';
-        else
-            after--; /* a further 0 of a long number */
-        after += point;
-    }
-    if (any && at < end && (*at | 0x20) == 'e') {
-        char digits[8] = "", *stop;
-        size_t len = (size_t)(end - ++at);
-        if (!len || len >= sizeof(digits))
-            return false;
-        memcpy(digits, at, len);
-        exponent = strtol(digits, &stop, 10);
-        at = *stop || stop == digits ? at - 1 : end;
-    }
-    if (!any || at != end)
+    sql_wide number;
+    if (!sql_decimal_read(text, scale, ROUND_NEVER, &number) || number != (int64_t)number)
         return false;
-    for (exponent += scale - after; exponent > 0 && value; exponent--) {
-        if ((value *= 10) > INT64_MAX)
-            return false;
-    }
-    for (; exponent < 0 && value; exponent++) {
-        if (value % 10)
-            return false;
-        value /= 10;
-    }
-    if (value > (sql_wide)INT64_MAX + negative)
+    *ret = (int64_t)number;
+    return true;
+}
+
+static bool read_decimal(struct sql_scratch *scratch, struct bytes text, struct sql_type type,
+    enum sql_rounding rounding, struct sql_value *ret)
+{
+    sql_wide number;
+    if (!sql_decimal_read(trimmed(text), type.scale, rounding, &number) ||
+        !sql_decimal_fits(number, type.precision))
         return false;
-    *ret = (int64_t)(negative ? -value : value);
+    *ret = sql_decimal_value(scratch, number, type);
     return true;
 }
 
@@ -168,7 +116,8 @@ static bool read_double(struct bytes text, double *ret)
     memcpy(copy, text.data, text.len);
     copy[text.len] = '\0';
     *ret = c_strtod(copy, &end);
-    return !*end && !strpbrk(copy, "xXpP");
+    bool overflows = isinf(*ret) && !strpbrk(copy, "Ii");
+    return end == copy + text.len && !overflows && !strpbrk(copy, "xXpP(");
 }
 
 static bool read_boolean(struct bytes text, int64_t *ret)
@@ -180,13 +129,6 @@ static bool read_boolean(struct bytes text, int64_t *ret)
            word_equal(text, "no") || bytes_equal_text(text, "0");
 }
 
-/* Return whether a DECIMAL has no more digits than its type permits. */
-static bool fits_precision(int64_t value, struct sql_type type)
-{
-    int64_t limit = power_of_ten(type.precision);
-    return value < limit && value > -limit;
-}
-
 bool sql_text_read(struct bytes text, struct sql_type type, struct sql_value *ret)
 {
     int64_t number = 0;
@@ -195,9 +137,7 @@ bool sql_text_read(struct bytes text, struct sql_type type, struct sql_value *re
     switch ((enum sql_kind)type.kind) {
     case SQL_BOOLEAN: valid = read_boolean(trimmed(text), &number); break;
     case SQL_BIGINT: valid = read_scaled(trimmed(text), 0, &number); break;
-    case SQL_DECIMAL:
-        valid = read_scaled(trimmed(text), type.scale, &number) && fits_precision(number, type);
-        break;
+    case SQL_DECIMAL: return !sql_is_wide(type) && read_decimal(NULL, text, type, ROUND_NEVER, ret);
     case SQL_INTERVAL:
         valid = read_scaled(trimmed(text), 0, &number) || sql_interval_text(trimmed(text), &number);
         break;
@@ -228,6 +168,13 @@ bool sql_text_read(struct bytes text, struct sql_type type, struct sql_value *re
     return valid;
 }
 
+bool sql_text_take(
+    struct sql_scratch *scratch, struct bytes text, struct sql_type type, struct sql_value *ret)
+{
+    return sql_is_wide(type) ? read_decimal(scratch, text, type, ROUND_NEVER, ret)
+                             : sql_text_read(text, type, ret);
+}
+
 /* Return the text of a JSON string. */
 static struct sql_value string_value(struct sql_scratch *scratch, const struct json_string *string)
 {
@@ -255,7 +202,7 @@ static bool read_json_string(struct sql_scratch *scratch, const struct json_stri
         *ret = value_text(to, len);
         return valid;
     }
-    return !sql_is_nested(type) && text.n && sql_text_read(value_bytes(text), type, ret);
+    return !sql_is_nested(type) && text.n && sql_text_take(scratch, value_bytes(text), type, ret);
 }
 
 /* Read a whole number of up to 18 digits. Returns its end, or NULL if it has another form. */
@@ -313,7 +260,7 @@ bool sql_json_take(struct sql_scratch *scratch, const char **at, const char *end
         return false;
     if (sql_is_calendar(type))
         return sql_calendar_read_number(json, type, ret);
-    return sql_text_read(json, type, ret);
+    return sql_text_take(scratch, json, type, ret);
 }
 
 /* ---- CAST ------------------------------------------------------------------------------------ */
@@ -333,53 +280,6 @@ bool sql_can_convert(struct sql_type from, struct sql_type to)
            to.kind == SQL_BIGINT;
 }
 
-static struct sql_value double_to_scaled(struct sql_frame *frame, double value, int scale)
-{
-    double scaled = value * (double)power_of_ten(scale);
-    scaled = scale ? round(scaled) : trunc(scaled);
-    if (!(scaled >= -9223372036854775808.0 && scaled < 9223372036854775808.0))
-        return sql_row_fails(
-            frame, "%s is outside the range of the type", c_format_double("%g", value).text);
-    return value_int((int64_t)scaled);
-}
-
-/* Change the scale of a DECIMAL. Lost digits are rounded, or cut off if `truncates` is set. */
-static struct sql_value rescale(
-    struct sql_frame *frame, int64_t value, int from, int to, bool truncates)
-{
-    if (to >= from) {
-        int64_t scaled;
-        if (__builtin_mul_overflow(value, power_of_ten(to - from), &scaled))
-            return sql_row_fails(frame, "a number has more than %d digits", SQL_DECIMAL_DIGITS_MAX);
-        return value_int(scaled);
-    }
-    int64_t power = power_of_ten(from - to), half = truncates ? 0 : power / 2;
-    return value_int(
-        value / power + (value % power >= half && half) - (value % power <= -half && half));
-}
-
-static struct sql_value convert_number(
-    struct sql_frame *frame, struct sql_value value, struct sql_type from, struct sql_type to)
-{
-    int scale = from.kind == SQL_DECIMAL ? from.scale : 0;
-    if (to.kind == SQL_DOUBLE)
-        return value.tag == VALUE_DOUBLE
-                   ? value
-                   : value_double((double)value.i / (double)power_of_ten(scale));
-    if (to.kind == SQL_BOOLEAN)
-        return value_int(value.i != 0);
-    if (!sql_is_number(to))
-        return value; /* TIMESTAMP and INTERVAL are counts of ms */
-    int wanted = to.kind == SQL_DECIMAL ? to.scale : 0;
-    struct sql_value result = value.tag == VALUE_DOUBLE
-                                  ? double_to_scaled(frame, value.d, wanted)
-                                  : rescale(frame, value.i, scale, wanted, to.kind == SQL_BIGINT);
-    if (to.kind == SQL_DECIMAL && result.tag == VALUE_INT && !fits_precision(result.i, to))
-        return sql_row_fails(
-            frame, "a number has more digits than DECIMAL(%d,%d)", to.precision, to.scale);
-    return result;
-}
-
 struct sql_value sql_convert(
     struct sql_frame *frame, struct sql_value value, struct sql_type from, struct sql_type to)
 {
@@ -388,7 +288,9 @@ struct sql_value sql_convert(
     if (from.kind == SQL_VARCHAR) {
         struct sql_value result = value_null();
         struct out name = { 0 };
-        if (sql_text_read(value_bytes(value), to, &result))
+        if (to.kind == SQL_DECIMAL
+                ? read_decimal(&frame->scratch, value_bytes(value), to, ROUND_HALF_AWAY, &result)
+                : sql_text_take(&frame->scratch, value_bytes(value), to, &result))
             return result;
         sql_type_write(&name, to);
         result = sql_row_fails(frame, "'%.*s' is not a %.*s", value.n > 60 ? 60 : (int)value.n,
@@ -399,7 +301,7 @@ struct sql_value sql_convert(
     if (to.kind != SQL_VARCHAR && (sql_is_calendar(from) || sql_is_calendar(to)))
         return sql_calendar_convert(value.i, from, to);
     if (to.kind != SQL_VARCHAR)
-        return convert_number(frame, value, from, to);
+        return sql_convert_number(frame, value, from, to);
     if (sql_is_nested(from))
         return value_text(value.p, value.n);
     struct out text = { 0 };

@@ -78,7 +78,9 @@ static inline struct sql_value sql_run(const struct sql_expr *expr, struct sql_f
  *     +                 the argument before can be repeated
  *     e                 the type of the elements of the first argument
  * The result can also be 1 (the type of the first argument), f (of its field), * (the common type),
- * [ (an array of the common type), V (ARRAY<VARCHAR>), or M (a DECIMAL with the sum of the scales).
+ * [ (an array of the common type), or V (ARRAY<VARCHAR>).
+ * An argument m is a BIGINT or a DECIMAL of any precision and scale. The result is then 1, or a
+ * DECIMAL for a sum (m), a product (M) or a rounded number (R).
  */
 struct sql_function {
     const char *name, *signature;
@@ -89,6 +91,7 @@ struct sql_function {
     const char *(*prepare)(struct sql_expr *expr, struct arena *arena);
     void (*release)(struct sql_expr *expr); /* free what `prepare` has allocated; or NULL */
     int variant; /* chooses the behaviour of a `run` or `prepare` that several rows share */
+    bool not_in_dialect_7; /* there, the call converts its arguments for another row */
 };
 
 /* Return a copy of a text in the memory of the frame. */
@@ -117,6 +120,9 @@ void sql_each_function(
 /* Convert a value to another type, as CAST does. */
 struct sql_value sql_convert(
     struct sql_frame *frame, struct sql_value value, struct sql_type from, struct sql_type to);
+/* The part of sql_convert for numbers: cast.c. The value must not be NULL. */
+struct sql_value sql_convert_number(
+    struct sql_frame *frame, struct sql_value value, struct sql_type from, struct sql_type to);
 /* Return whether CAST can convert between the types. */
 bool sql_can_convert(struct sql_type from, struct sql_type to);
 /* Append a value as text: TIMESTAMP as ISO 8601, BYTES as base64. NULL is empty. */
@@ -125,6 +131,9 @@ void sql_text_write(struct out *out, struct sql_value value, struct sql_type typ
 void sql_json_write(struct out *out, struct sql_value value, struct sql_type type);
 /* Read a value from its text. Returns false if the text does not have this form. The result can
  * point into the text. */
+bool sql_text_take(
+    struct sql_scratch *scratch, struct bytes text, struct sql_type type, struct sql_value *ret);
+/* Like sql_text_take, for types that need no memory. Returns false for a wide DECIMAL. */
 bool sql_text_read(struct bytes text, struct sql_type type, struct sql_value *ret);
 /* Read the JSON value at *at, and move *at to its end. Numbers and booleans may be quoted. Returns
  * false if the value has another type or is malformed. If it is malformed, *at becomes NULL. */

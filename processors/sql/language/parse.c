@@ -222,7 +222,7 @@ static int parse_digits(struct sql_parser *parser, int max)
 
 static struct sql_type parse_decimal(struct sql_parser *parser)
 {
-    int precision = SQL_DECIMAL_DIGITS_MAX, scale = 0;
+    int precision = SQL_NARROW_DIGITS_MAX, scale = 0;
     if (parse_sign(parser, "(")) {
         precision = parse_digits(parser, SQL_DECIMAL_DIGITS_MAX);
         if (parse_sign(parser, ","))

@@ -70,6 +70,10 @@ int64_t parse_interval(struct sql_parser *parser);
 /* Parse a text like '5 seconds' or '250ms'. Returns false if it is not valid. */
 bool sql_interval_text(struct bytes text, int64_t *ret_ms);
 struct sql_type parse_type(struct sql_parser *parser);
+/* Take the type of a CAST, with its range or length. */
+void parse_cast_type(struct sql_parser *parser, struct sql_expr *cast);
+/* Take a number, and set the type and the value of the literal. */
+void parse_number_value(struct sql_parser *parser, struct sql_expr *literal);
 /* Enter a level of nesting, and refuse more than SQL_DEPTH_MAX. */
 bool parse_enter(struct sql_parser *parser);
 

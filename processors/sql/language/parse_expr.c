@@ -47,28 +47,10 @@ static struct sql_expr *literal(
 
 static struct sql_expr *parse_number(struct sql_parser *parser)
 {
-    const struct sql_token *token = parser->token++;
-    char text[64] = "";
-    bool whole = true;
-    if (token->text.len >= sizeof(text)) {
-        parser->token--;
-        parse_fail(parser, "this number is too long");
-        return literal(parser, token->at, SQL_NULL, value_null());
-    }
-    memcpy(text, token->text.data, token->text.len);
-    for (size_t i = 0; i < token->text.len; i++)
-        whole &= text[i] >= '0' && text[i] <= '9';
-    errno = 0;
-    if (whole) {
-        long long value = strtoll(text, NULL, 10);
-        if (errno == 0)
-            return literal(parser, token->at, SQL_BIGINT, value_int(value));
-        /* parse_unary handles -9223372036854775808, whose digits alone are too large. */
-        parser->token--;
-        parse_fail(parser, "this number is too large for BIGINT; with a point it is a DOUBLE");
-        return literal(parser, token->at, SQL_NULL, value_null());
-    }
-    return literal(parser, token->at, SQL_DOUBLE, value_double(c_strtod(text, NULL)));
+    struct sql_expr *number = literal(parser, parser->token->at, SQL_NULL, value_null());
+    number->place.end = parser->token->end;
+    parse_number_value(parser, number);
+    return number;
 }
 
 /* Return the literal after the words TIMESTAMP or DATE. */
@@ -182,10 +164,11 @@ static struct sql_expr *parse_case(struct sql_parser *parser)
 static struct sql_expr *parse_cast(struct sql_parser *parser)
 {
     struct sql_expr *expr = new_expr(parser, EXPR_CAST, parser->token[-1].at);
+    expr->cast.tries = word_equal(parser->token[-1].text, "try_cast") && !parser->dialect_7;
     parse_need_sign(parser, "(");
     add_arg(parser, expr, parse_expr(parser));
     parse_need_word(parser, "as");
-    expr->type = parse_type(parser);
+    parse_cast_type(parser, expr);
     parse_need_sign(parser, ")");
     expr->place.end = parser->token[-1].end;
     return expr;
@@ -286,7 +269,7 @@ static struct sql_expr *parse_postfix(struct sql_parser *parser)
         } else if (parse_sign(parser, "::")) {
             struct sql_expr *cast = new_expr(parser, EXPR_CAST, expr->place.at);
             add_arg(parser, cast, expr);
-            cast->type = parse_type(parser);
+            parse_cast_type(parser, cast);
             expr = cast;
         } else if (parse_sees_sign(parser, 0, "->") || parse_sees_sign(parser, 0, "->>")) {
             const char *name = parse_sees_sign(parser, 0, "->") ? "->" : "->>";
@@ -327,10 +310,14 @@ static struct sql_expr *parse_unary(struct sql_parser *parser)
         return literal(parser, at, SQL_NULL, value_null());
     struct sql_expr *expr = parse_unary(parser);
     parser->depth--;
-    if (expr->kind == EXPR_LITERAL && expr->type.kind == SQL_BIGINT)
+    if (expr->kind == EXPR_LITERAL && expr->type.kind == SQL_BIGINT &&
+        expr->constant.i != INT64_MIN)
         return literal(parser, at, SQL_BIGINT, value_int(-expr->constant.i));
-    if (expr->kind == EXPR_LITERAL && expr->type.kind == SQL_DOUBLE)
-        return literal(parser, at, SQL_DOUBLE, value_double(-expr->constant.d));
+    if (expr->kind == EXPR_LITERAL && expr->type.kind == SQL_DOUBLE) {
+        expr->constant = value_double(-expr->constant.d);
+        expr->place.at = at;
+        return expr;
+    }
     expr = new_call(parser, "-", expr, NULL);
     expr->place.at = at;
     return expr;

@@ -34,11 +34,6 @@ struct sql_value run_case(const struct sql_expr *expr, struct sql_frame *frame)
     return sql_run(expr->args[i + 1 < expr->arg_count ? i + 1 : i], frame);
 }
 
-struct sql_value run_cast(const struct sql_expr *expr, struct sql_frame *frame)
-{
-    return sql_convert(frame, sql_run(expr->args[0], frame), expr->args[0]->type, expr->type);
-}
-
 struct sql_value run_in(const struct sql_expr *expr, struct sql_frame *frame)
 {
     struct sql_value wanted = sql_run(expr->args[0], frame);

@@ -89,6 +89,18 @@ struct sql_named_over {
     struct sql_over *over;
 };
 
+struct sql_digits {
+    uint8_t precision, scale;
+};
+
+/* What a CAST asks for beyond its type. */
+struct sql_cast {
+    uint32_t length; /* VARCHAR(n) and CHAR(n): the most characters; 0: any number */
+    uint8_t bits;    /* TINYINT, SMALLINT, INT and REAL; 0: all 64 */
+    bool pads;       /* CHAR(n) */
+    bool tries;      /* TRY_CAST */
+};
+
 struct sql_expr {
     enum sql_expr_kind kind;
     struct sql_place place;
@@ -97,6 +109,10 @@ struct sql_expr {
     struct sql_expr **args;
     size_t arg_count;
     struct sql_value constant;
+    /* Set for a literal with a point, and for arithmetic on such literals. It is this DECIMAL
+     * beside a DECIMAL or another literal. Its `type` is DOUBLE, unless that loses digits. */
+    struct sql_digits exact;
+    struct sql_cast cast;
     struct sql_query *query;
     bool distinct;           /* COUNT(DISTINCT x) */
     bool ignore_nulls;       /* LAG(x) IGNORE NULLS */

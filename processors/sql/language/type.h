@@ -11,7 +11,8 @@
  *     DATE               VALUE_INT, days since 1970
  *     TIME               VALUE_INT, ms since midnight
  *     MONTHS             VALUE_INT, months; in SQL, its name is INTERVAL YEAR TO MONTH
- *     DECIMAL(p, s)      VALUE_INT, the number times 10^s
+ *     DECIMAL(p, s)      the number times 10^s. Up to 18 digits VALUE_INT; a wider type is always
+ *                        VALUE_TEXT of 16 bytes that sort as the numbers do: see decimal.h
  *     DOUBLE             VALUE_DOUBLE
  *     VARCHAR            VALUE_TEXT, valid UTF-8
  *     BYTES              VALUE_TEXT
@@ -48,8 +49,10 @@ enum sql_kind {
 };
 
 enum {
-    SQL_DECIMAL_DIGITS_MAX = 18, /* so that a DECIMAL fits into 64 bits */
+    SQL_DECIMAL_DIGITS_MAX = 38,
+    SQL_NARROW_DIGITS_MAX = 18, /* a DECIMAL that fits into 64 bits */
 };
+#define SQL_DOUBLE_WHOLE_MAX (INT64_C(1) << 53) /* up to here, DOUBLE has each whole number */
 
 struct sql_nested;
 
@@ -85,6 +88,11 @@ static inline bool sql_is_nested(struct sql_type type)
 static inline bool sql_is_number(struct sql_type type)
 {
     return type.kind == SQL_BIGINT || type.kind == SQL_DECIMAL || type.kind == SQL_DOUBLE;
+}
+/* Return whether this is a DECIMAL whose values are VALUE_TEXT. */
+static inline bool sql_is_wide(struct sql_type type)
+{
+    return type.kind == SQL_DECIMAL && type.precision > SQL_NARROW_DIGITS_MAX;
 }
 bool sql_type_equal(struct sql_type a, struct sql_type b);
 /* Append the type as SQL text, such as ARRAY<DECIMAL(10,2)>. */

@@ -57,6 +57,9 @@ static void write_expr(struct out *out, const struct sql_expr *expr)
         sql_name_write(out, expr->names[i]);
     if (expr->kind == EXPR_LITERAL)
         write_constant(out, expr->constant);
+    if (expr->cast.length || expr->cast.bits || expr->cast.tries)
+        out_printf(out, "%u %d %d %d", expr->cast.length, expr->cast.bits, expr->cast.pads,
+            expr->cast.tries);
     out_text(out, expr->distinct ? "(DISTINCT " : "(");
     write_exprs(out, expr->args, expr->arg_count);
     out_text(out, ")");

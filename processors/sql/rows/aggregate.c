@@ -10,6 +10,7 @@
 
 #include <math.h>
 
+#include "processors/sql/language/decimal.h"
 #include "processors/sql/language/parse.h"
 #include "processors/sql/rows/writer.h"
 #include "protocol/formats/json/json.h"
@@ -23,7 +24,8 @@ struct sql_aggregates sql_aggregates_of(struct arena *arena, const struct sql_qu
         struct sql_aggregate *item = &aggregates.items[i];
         enum sql_aggregate_kind kind = (enum sql_aggregate_kind)expr->aggregate;
         bool text = expr->args[0]->type.kind == SQL_VARCHAR ||
-                    expr->args[0]->type.kind == SQL_BYTES || sql_is_nested(expr->args[0]->type);
+                    expr->args[0]->type.kind == SQL_BYTES || sql_is_nested(expr->args[0]->type) ||
+                    sql_is_wide(expr->args[0]->type);
         *item = (struct sql_aggregate){ .expr = expr, .limit = 1 };
         item->real = expr->args[0]->type.kind == SQL_DOUBLE;
         if (kind == AGGREGATE_TOPK)
@@ -39,7 +41,8 @@ struct sql_aggregates sql_aggregates_of(struct arena *arena, const struct sql_qu
             (item->list == LIST_ALL ||
                 (item->list == LIST_NONE && kind != AGGREGATE_MIN && kind != AGGREGATE_MAX)))
             item->list = LIST_DISTINCT;
-        aggregates.has_lists |= item->list != LIST_NONE;
+        aggregates.has_lists |= item->list != LIST_NONE ||
+                                (sql_is_wide(expr->args[0]->type) && kind != AGGREGATE_COUNT);
     }
     return aggregates;
 }
@@ -60,6 +63,13 @@ static void add_real(struct sql_cell *cell, double high, double low)
     cell->low = lost - (cell->high - sum);
 }
 
+/* Add a number to an exact sum, and count how often the sum wraps around. */
+static void add_wide(struct sql_cell *cell, sql_wide number)
+{
+    if (__builtin_add_overflow(cell->sum, number, &cell->sum))
+        cell->wraps += number < 0 ? -1 : 1;
+}
+
 void sql_cell_add(
     const struct sql_aggregate *aggregate, struct sql_cell *cell, struct sql_value value)
 {
@@ -69,8 +79,10 @@ void sql_cell_add(
     case AGGREGATE_AVG:
         if (aggregate->real)
             add_real(cell, value.d, 0);
-        else
+        else if (value.tag == VALUE_INT)
             cell->sum += value.i;
+        else
+            add_wide(cell, sql_decimal_get(value));
         break;
     case AGGREGATE_MIN:
     case AGGREGATE_MAX: {
@@ -125,7 +137,8 @@ void sql_cells_merge(
         if (kind != AGGREGATE_COUNT && aggregate->real)
             add_real(&to[i], from[i].high, from[i].low);
         else if (kind != AGGREGATE_COUNT)
-            to[i].sum += from[i].sum;
+            add_wide(&to[i], from[i].sum);
+        to[i].wraps += from[i].wraps;
     }
 }
 
@@ -268,7 +281,8 @@ size_t sql_accumulators_merge(
         merge_lists(&aggregates->items[i], next_list(&a), next_list(&b), &merged);
         le_put32(merged.data + at, (uint32_t)(merged.len - at - 4));
     }
-    CHECK(merged.data); /* there are lists */
+    if (!merged.data)
+        return len;
     pad(&merged, 0);
     memcpy((char *)to + size, merged.data, merged.len);
     len = size + merged.len;
@@ -285,7 +299,10 @@ static struct sql_value sum_value(
         return value_double((cell->high + cell->low) / (double)cell->count);
     if (aggregate->real)
         return value_double(cell->high + cell->low);
-    if (cell->sum > INT64_MAX || cell->sum < INT64_MIN)
+    struct sql_type type = aggregate->expr->type;
+    if (sql_is_wide(type) && !cell->wraps && sql_decimal_fits(cell->sum, type.precision))
+        return sql_decimal_value(&frame->scratch, cell->sum, type);
+    if (sql_is_wide(type) || cell->sum > INT64_MAX || cell->sum < INT64_MIN)
         return sql_row_fails(frame, "SUM is too large for its type");
     return value_int((int64_t)cell->sum);
 }

@@ -13,6 +13,7 @@
 
 struct sql_cell {
     int64_t count; /* number of values that are not NULL */
+    int64_t wraps; /* a sum of wide DECIMALs is `sum` + wraps * 2^128 */
     union {
         sql_wide sum;
         struct {
@@ -43,7 +44,7 @@ struct sql_aggregate {
 struct sql_aggregates {
     struct sql_aggregate *items;
     size_t count;
-    bool has_lists;
+    bool has_lists; /* also set if a cell takes values that are in the frame's scratch memory */
 };
 
 /* Describe the aggregates of a query. The result is in the arena. */

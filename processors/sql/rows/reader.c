@@ -131,7 +131,7 @@ static bool read_delimited(
         if (!sql_next_cell(&cells, scratch, &cell, &quoted))
             break;
         if (reader->used[i] && (cell.len || quoted) &&
-            !sql_text_read(cell, relation->columns[i].type, &reader->values[i]))
+            !sql_text_take(scratch, cell, relation->columns[i].type, &reader->values[i]))
             return misfit_column(reader, i, cell);
     }
     /* Spreadsheets write delimiters also after the last column. */
@@ -166,10 +166,11 @@ static struct sql_value shown_text(struct bytes text, struct sql_scratch *scratc
     return value_text(to, len);
 }
 
-static bool read_text(struct sql_reader *reader, size_t column, struct bytes text)
+static bool read_text(
+    struct sql_reader *reader, size_t column, struct bytes text, struct sql_scratch *scratch)
 {
-    if (!text.data ||
-        sql_text_read(text, reader->relation->columns[column].type, &reader->values[column]))
+    if (!text.data || sql_text_take(scratch, text, reader->relation->columns[column].type,
+                          &reader->values[column]))
         return true;
     return misfit_column(reader, column, text);
 }
@@ -187,7 +188,7 @@ static bool read_key(struct sql_reader *reader, struct bytes key, struct sql_scr
     if (!reader->used[column])
         return true;
     if (!relation->json_key)
-        return read_text(reader, column, key);
+        return read_text(reader, column, key, scratch);
     struct bytes json = json_value(key);
     if (json.data && json.data[0] == '{' && !sql_is_nested(relation->columns[column].type))
         return read_object(reader, &reader->key_members, json, scratch); /* {"id":1} */
@@ -205,7 +206,7 @@ static bool read_headers(
         struct bytes wanted = relation->definitions[i].header, found = { NULL, 0 };
         for (uint32_t j = 0; wanted.data && j < record->header_count; j++)
             found = bytes_equal(record->headers[j].name, wanted) ? record->headers[j].value : found;
-        if (wanted.data && reader->used[i] && !read_text(reader, i, found))
+        if (wanted.data && reader->used[i] && !read_text(reader, i, found, scratch))
             return false;
     }
     uint32_t all = sql_pseudo_column(relation, PSEUDO_HEADERS);
@@ -256,7 +257,7 @@ static bool read_value(struct sql_reader *reader, struct bytes value, struct sql
         while (sql_column_in_key(relation, column) || relation->definitions[column].header.data ||
                relation->definitions[column].expr)
             column++;
-        return read_text(reader, column, value);
+        return read_text(reader, column, value, scratch);
     case FORMAT_AVRO:
     case FORMAT_PROTOBUF: return read_record(reader, value, scratch);
     case FORMAT_JSON:

@@ -193,6 +193,8 @@ char *sql_test_select(
     const char *with = strstr(text, "WITH w"), *values = strstr(text, "VALUES");
     select = with && with < select ? with : select;
     select = values && (!select || values < select) ? values : select;
+    const char *hint = strstr(text, SQL_DIALECT_7 "SELECT");
+    select = hint ? hint : select;
     struct sql_script script;
     struct sql_error error = { 0 };
     struct sql_prepared prepared = { 0 };
