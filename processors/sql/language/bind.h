@@ -89,6 +89,17 @@ void bind_function(struct sql_binder *binder, struct sql_expr *expr);
 struct sql_type bind_array_of(struct sql_binder *binder, struct sql_type element);
 /* Bind a call with OVER. If it is an aggregate, that part is bound already. */
 void bind_over(struct sql_binder *binder, struct sql_expr *expr);
+/* Return a nested type with a copy of these fields. bind_nested.c */
+struct sql_type bind_nested_type(const struct sql_binder *binder, enum sql_kind kind,
+    const struct sql_field *fields, size_t count);
+/* Find the type that can hold two nested types of one kind. Returns false if there is none. */
+bool bind_common_nested(
+    const struct sql_binder *binder, struct sql_type a, struct sql_type b, struct sql_type *ret);
+/* Return an expression for which value_compare gives the order of a bound expression's values. For
+ * all but nested types, this is `expr` itself. */
+struct sql_expr *bind_ordered(struct sql_binder *binder, struct sql_expr *expr);
+/* Make a bound call that orders nested values, such as < or MIN, go by their contents. */
+void bind_nested_order(struct sql_binder *binder, struct sql_expr *expr);
 /* Find the column of a name: see bind_names.c. */
 void bind_column(struct sql_binder *binder, struct sql_expr *expr);
 void bind_from(struct sql_binder *binder, struct sql_query *query);
@@ -103,6 +114,7 @@ void bind_fail(struct sql_binder *binder, struct sql_place place, const char *fo
 /* The functions that compute special expressions: run.c and cast.c. */
 struct sql_value run_case(const struct sql_expr *expr, struct sql_frame *frame);
 struct sql_value run_cast(const struct sql_expr *expr, struct sql_frame *frame);
+struct sql_value run_cast_as_written(const struct sql_expr *expr, struct sql_frame *frame);
 struct sql_value run_in(const struct sql_expr *expr, struct sql_frame *frame);
 struct sql_value run_group(const struct sql_expr *expr, struct sql_frame *frame);
 struct sql_value run_aggregate(const struct sql_expr *expr, struct sql_frame *frame);

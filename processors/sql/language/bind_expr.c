@@ -179,6 +179,12 @@ static void bind_in(struct sql_binder *binder, struct sql_expr *expr)
 static void bind_explicit_cast(struct sql_binder *binder, struct sql_expr *expr)
 {
     bind_expr(binder, expr->args[0]);
+    enum sql_kind from = expr->args[0]->type.kind;
+    if (binder->dialect_7 && sql_is_nested(expr->type) &&
+        (from == expr->type.kind || from == SQL_VARCHAR)) {
+        expr->run = run_cast_as_written; /* the result can be a key of stored state */
+        return;
+    }
     if (!*binder->error->text && !sql_can_convert(expr->args[0]->type, expr->type))
         bind_fail(binder, expr->place, "CAST can't convert between these types");
     expr->run = run_cast;
@@ -207,7 +213,10 @@ static void bind_any(struct sql_binder *binder, struct sql_expr *expr)
     case EXPR_LITERAL: expr->run = run_literal; break;
     case EXPR_COLUMN: bind_column(binder, expr); break;
     case EXPR_STAR: bind_fail(binder, expr->place, "* can't be used here"); break;
-    case EXPR_CALL: bind_call(binder, expr); break;
+    case EXPR_CALL:
+        bind_call(binder, expr);
+        bind_nested_order(binder, expr);
+        break;
     case EXPR_CASE: bind_case(binder, expr); break;
     case EXPR_CAST: bind_explicit_cast(binder, expr); break;
     case EXPR_IN: bind_in(binder, expr); break;

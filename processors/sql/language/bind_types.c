@@ -11,7 +11,8 @@
 
 struct sql_expr *bind_cast(struct sql_binder *binder, struct sql_expr *expr, struct sql_type type)
 {
-    if (sql_type_equal(expr->type, type) || (expr->type.kind == type.kind && !sql_is_number(type)))
+    bool by_kind = sql_is_nested(type) ? binder->dialect_7 : !sql_is_number(type);
+    if (sql_type_equal(expr->type, type) || (expr->type.kind == type.kind && by_kind))
         return expr;
     struct sql_expr *cast = sql_new(binder->arena, sizeof(*cast));
     cast->kind = EXPR_CAST;
@@ -48,9 +49,12 @@ static bool is_text_literal(const struct sql_expr *expr)
 }
 
 /* Find the type that two values can both have. Returns false if there is none. */
-static bool type_of_both(const struct sql_expr *a, const struct sql_expr *b, struct sql_type *ret)
+static bool type_of_both(const struct sql_binder *binder, const struct sql_expr *a,
+    const struct sql_expr *b, struct sql_type *ret)
 {
     struct sql_type x = a->type, y = b->type;
+    if (x.kind == y.kind && sql_is_nested(x))
+        return bind_common_nested(binder, x, y, ret);
     if (x.kind == y.kind) {
         *ret = x;
         return true;
@@ -83,7 +87,7 @@ bool bind_widen(
     bool open = common->type.kind == SQL_NULL || is_text_literal(common);
     if (sql_is_number(next->type) && (open || sql_is_number(common->type)))
         bind_widen_number(binder, common, next);
-    else if (!type_of_both(common, next, &common->type))
+    else if (!type_of_both(binder, common, next, &common->type))
         return false;
     if (next->type.kind != SQL_NULL && !is_text_literal(next))
         common->kind = EXPR_COLUMN; /* later string literals convert to this type */
@@ -238,7 +242,7 @@ static void convert_args(struct sql_binder *binder, struct sql_expr *expr, const
                                                : sql_type_of(letter_kind(letter));
         if (type.kind == SQL_NULL || expr->args[i]->type.kind == SQL_NULL)
             continue;
-        if (type.kind == expr->args[i]->type.kind && sql_is_nested(type))
+        if (sql_is_nested(type) && !type.nested) /* any ARRAY, MAP or STRUCT */
             continue;
         expr->args[i] = bind_cast(binder, expr->args[i], type);
     }
@@ -326,6 +330,8 @@ void bind_function(struct sql_binder *binder, struct sql_expr *expr)
     convert_args(binder, expr, signature);
     expr->type = result_type(binder, expr, signature);
     expr->run = choice.best->run;
+    if (choice.best->bind && !*binder->error->text)
+        choice.best->bind(binder, expr);
     const char *fault = choice.best->prepare && !*binder->error->text
                             ? choice.best->prepare(expr, binder->arena)
                             : NULL;

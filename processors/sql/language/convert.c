@@ -171,6 +171,8 @@ bool sql_text_read(struct bytes text, struct sql_type type, struct sql_value *re
 bool sql_text_take(
     struct sql_scratch *scratch, struct bytes text, struct sql_type type, struct sql_value *ret)
 {
+    if (sql_is_nested(type))
+        return (text = json_value(text)).data && sql_nested_read(scratch, text, type, ret);
     return sql_is_wide(type) ? read_decimal(scratch, text, type, ROUND_NEVER, ret)
                              : sql_text_read(text, type, ret);
 }
@@ -267,6 +269,8 @@ bool sql_json_take(struct sql_scratch *scratch, const char **at, const char *end
 
 bool sql_can_convert(struct sql_type from, struct sql_type to)
 {
+    if (sql_is_nested(from) && sql_is_nested(to))
+        return sql_nested_converts(from, to);
     if (from.kind == SQL_NULL || to.kind == SQL_VARCHAR || from.kind == to.kind)
         return true;
     if (from.kind == SQL_VARCHAR)
@@ -283,6 +287,8 @@ bool sql_can_convert(struct sql_type from, struct sql_type to)
 struct sql_value sql_convert(
     struct sql_frame *frame, struct sql_value value, struct sql_type from, struct sql_type to)
 {
+    if (value.tag != VALUE_NULL && sql_is_nested(from) && sql_is_nested(to))
+        return sql_nested_convert(frame, value, from, to);
     if (value.tag == VALUE_NULL || (from.kind == to.kind && from.kind != SQL_DECIMAL))
         return value;
     if (from.kind == SQL_VARCHAR) {

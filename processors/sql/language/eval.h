@@ -9,6 +9,8 @@
 
 #include "processors/sql/language/syntax.h"
 
+struct sql_binder;
+
 enum {
     SQL_FROM_MAX = 32,             /* relations of a statement */
     SQL_TEXT_VALUE_MAX = 64 << 20, /* the longest text that a function returns */
@@ -92,6 +94,8 @@ struct sql_function {
     void (*release)(struct sql_expr *expr); /* free what `prepare` has allocated; or NULL */
     int variant; /* chooses the behaviour of a `run` or `prepare` that several rows share */
     bool not_in_dialect_7; /* there, the call converts its arguments for another row */
+    /* Convert arguments and set expr->type where the signature can't say how. May be NULL. */
+    void (*bind)(struct sql_binder *binder, struct sql_expr *expr);
 };
 
 /* Return a copy of a text in the memory of the frame. */

@@ -16,7 +16,8 @@
 
 struct json_string;
 
-enum { SQL_PARTS_MAX = 4000000 }; /* elements of an ARRAY, or entries of a MAP */
+enum { SQL_PARTS_MAX = 4000000 };  /* elements of an ARRAY, or entries of a MAP */
+#define SQL_UNNAMED_FIELD "col%zu" /* the name of a field of ROW(...), by its position */
 
 /* Return the type of the elements of an ARRAY, or of the values of a MAP. */
 static inline struct sql_type sql_element_type(struct sql_type type)
@@ -89,5 +90,26 @@ struct bytes sql_member_name(struct sql_scratch *scratch, const struct json_stri
 /* Return the index of the field with this name, otherwise of the first one whose name differs only
  * in letter case, otherwise nested->count. The field `expected` is tried first. */
 size_t sql_field_index(const struct sql_nested *nested, struct bytes name, size_t expected);
+
+/* ---- conversions and order: nested_convert.c ------------------------------------------------- */
+
+/* Return how many fields of the STRUCT `to` have a field of their name in `from`. */
+size_t sql_shared_fields(const struct sql_nested *from, const struct sql_nested *to);
+/* Return the index of the field in `from` that a conversion takes for a field of `to`, or
+ * from->count. Fields correspond by name, or by position if the two have no name in common. */
+size_t sql_source_field(const struct sql_nested *from, const struct sql_nested *to, size_t index);
+/* These are sql_can_convert and sql_convert between two nested types. */
+bool sql_nested_converts(struct sql_type from, struct sql_type to);
+struct sql_value sql_nested_convert(
+    struct sql_frame *frame, struct sql_value value, struct sql_type from, struct sql_type to);
+
+/* Append bytes whose order is that of the values: part by part, with NULL after all other parts.
+ * What it writes for one value is no prefix of what it writes for another. */
+void sql_order_write(
+    struct out *out, struct sql_frame *frame, struct sql_value value, struct sql_type type);
+/* Return BYTES in that order for a nested value, from which sql_order_key_value recovers it. */
+struct sql_value sql_order_key(
+    struct sql_frame *frame, struct sql_value value, struct sql_type type);
+struct sql_value sql_order_key_value(struct sql_value key);
 
 #endif

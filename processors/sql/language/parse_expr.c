@@ -487,7 +487,7 @@ struct sql_order *parse_order(struct sql_parser *parser, size_t *ret_count)
     struct sql_order *orders = NULL;
     *ret_count = 0;
     do {
-        struct sql_order order = { .expr = parse_expr(parser) };
+        struct sql_order order = { .expr = parse_expr(parser), .dialect_7 = parser->dialect_7 };
         order.descending = parse_word(parser, "desc");
         if (!order.descending)
             (void)parse_word(parser, "asc");

@@ -34,6 +34,15 @@ struct sql_value run_case(const struct sql_expr *expr, struct sql_frame *frame)
     return sql_run(expr->args[i + 1 < expr->arg_count ? i + 1 : i], frame);
 }
 
+/* Evaluate CAST to a nested type as dialect 7 does: it checks only the kind of the JSON value. */
+struct sql_value run_cast_as_written(const struct sql_expr *expr, struct sql_frame *frame)
+{
+    struct sql_value value = sql_run(expr->args[0], frame), result;
+    if (value.tag != VALUE_NULL && sql_text_read(value_bytes(value), expr->type, &result))
+        return result;
+    return sql_convert(frame, value, expr->args[0]->type, expr->type);
+}
+
 struct sql_value run_in(const struct sql_expr *expr, struct sql_frame *frame)
 {
     struct sql_value wanted = sql_run(expr->args[0], frame);

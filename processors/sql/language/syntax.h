@@ -36,6 +36,7 @@ enum sql_expr_kind {
 struct sql_order {
     struct sql_expr *expr;
     bool descending, nulls_first;
+    bool dialect_7; /* nested values are ordered by their JSON texts */
 };
 
 enum sql_over_function {

@@ -22,6 +22,17 @@ static void warn_of_retention(mr_task *t, const struct sql_statement *statement)
             "`millrace sql`, or set retention.ms and cleanup.policy of the topic");
 }
 
+/* Return whether nested values must keep the text that they have in the records. In dialect 7, this
+ * text can be in the keys of state and of output records. */
+static bool keeps_nested_text(const struct live_query *query)
+{
+    const struct live_plan *plan = &query->plan;
+    bool joins = false;
+    for (size_t i = 1; i < query->part_count; i++)
+        joins |= query->parts[i].from->relation != NULL;
+    return plan->statement->dialect_7 && (joins || plan->sink != SINK_ROWS || plan->key_count);
+}
+
 int live_create(mr_task *t)
 {
     const struct live_query *query = t->self;
@@ -44,6 +55,8 @@ int live_create(mr_task *t)
         const struct sql_from *from = query->parts[i].from;
         if (from->relation) {
             sql_reader_init(&task->readers[i], from->relation, from->used);
+            task->readers[i].members.as_written = task->readers[i].key_members.as_written =
+                keeps_nested_text(query);
             task->frame.rows[from->index] = task->readers[i].values;
         } else {
             task->frame.rows[from->index] = task->unnested[i];

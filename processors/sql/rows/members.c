@@ -11,6 +11,8 @@
 #include <emmintrin.h>
 #endif
 
+#include "processors/sql/language/nested.h"
+#include "processors/sql/language/words.h"
 #include "protocol/base/mem.h"
 #include "protocol/formats/json/json.h"
 
@@ -25,6 +27,8 @@ enum {
 _Static_assert(MEMBERS_HEAD_SIZE <= (int)PADDING, "a comparison stays inside the copy");
 _Static_assert(MEMBERS_HEADS_MAX <= UINT8_MAX, "a follower has one byte");
 
+enum spelling { SPELLING_SIMILAR = 1, SPELLING_EXACT = 2 };
+
 struct member_head {
     uint8_t text[MEMBERS_HEAD_SIZE];
     uint64_t mask[2]; /* the bits of the first two words that belong to the text */
@@ -37,6 +41,7 @@ struct member_head {
 void sql_members_done(struct sql_members *members)
 {
     mem_free(members->heads);
+    mem_free(members->spellings);
     out_done(&members->padded);
 }
 
@@ -60,20 +65,42 @@ static inline struct member_head *expected_head(
     return NULL;
 }
 
-static void set_column(
-    const struct sql_members *members, struct member_head *head, const struct json_string *name)
+/* Return the used column that a member with this name can be read to, or NO_COLUMN. */
+static int32_t find_column(const struct sql_members *members, struct bytes name)
 {
     const struct sql_relation *relation = members->relation;
-    head->column = NO_COLUMN;
-    head->kind = SQL_NULL;
-    for (size_t i = 0; i < relation->column_count && head->column == NO_COLUMN; i++) {
+    int32_t found = NO_COLUMN;
+    for (size_t i = 0; i < relation->column_count; i++) {
         const struct sql_column_def *column = &relation->definitions[i];
-        if (members->used[i] && sql_column_in_key(relation, i) == members->in_key &&
-            !column->header.data && !column->expr && json_string_is(name, column->name)) {
-            head->column = (int32_t)i;
-            head->kind = relation->columns[i].type.kind;
-        }
+        if (!word_same(name, column->name) || sql_column_in_key(relation, i) != members->in_key ||
+            column->header.data || column->expr)
+            continue;
+        if (found == NO_COLUMN || bytes_equal(name, column->name))
+            found = (int32_t)i;
     }
+    return found != NO_COLUMN && members->used[found] ? found : NO_COLUMN;
+}
+
+static enum spelling spelling_of(
+    const struct sql_members *members, int32_t column, struct bytes name)
+{
+    return bytes_equal(name, members->relation->definitions[column].name) ? SPELLING_EXACT
+                                                                          : SPELLING_SIMILAR;
+}
+
+static void set_column(
+    struct sql_members *members, struct member_head *head, const struct json_string *string)
+{
+    struct sql_scratch scratch = { 0 };
+    struct bytes name = sql_member_name(&scratch, string);
+    head->column = find_column(members, name);
+    head->kind = SQL_NULL;
+    if (head->column != NO_COLUMN) {
+        head->kind = members->relation->columns[head->column].type.kind;
+        members->spellings[head->column] |= (uint8_t)spelling_of(members, head->column, name);
+        members->mixed |= members->spellings[head->column] == (SPELLING_EXACT | SPELLING_SIMILAR);
+    }
+    sql_scratch_done(&scratch);
 }
 
 /* Return the index of the head with this text. It is added if there is room. */
@@ -211,6 +238,19 @@ static inline size_t read_common(const struct member_head *head, const uint8_t *
     return len;
 }
 
+/* Read the value of a column as sql_json_take does. */
+static bool take_value(const struct sql_members *members, int32_t column, const char **at,
+    const char *end, struct sql_scratch *scratch, struct sql_value *values)
+{
+    struct sql_type type = members->relation->columns[column].type;
+    const char *from = *at;
+    if (!members->as_written || (*from != '{' && *from != '['))
+        return sql_json_take(scratch, at, end, type, &values[column]);
+    *at = json_skip(from, end);
+    return *at && sql_nested_as_written(
+                      scratch, bytes_of(from, (size_t)(*at - from)), type, &values[column]);
+}
+
 /* Read a value of any form at *position, and move the position to its end. */
 static enum members_outcome read_any(struct sql_members *members, struct bytes json, int32_t column,
     size_t *position, struct sql_scratch *scratch, struct sql_value *values)
@@ -223,8 +263,7 @@ static enum members_outcome read_any(struct sql_members *members, struct bytes j
     if (column == NO_COLUMN)
         at = json_skip(at, end);
     else
-        fits = sql_json_take(
-            scratch, &at, end, members->relation->columns[column].type, &values[column]);
+        fits = take_value(members, column, &at, end, scratch, values);
     if (!at)
         return MEMBERS_MALFORMED;
     *position = (size_t)(at - (const char *)json.data);
@@ -240,6 +279,7 @@ static const uint8_t *make_copy(struct sql_members *members, struct bytes json)
     if (!members->heads) {
         members->head_count = members->head_capacity = HEADS_FIXED;
         members->heads = mem_zalloc(HEADS_FIXED, sizeof(*members->heads));
+        members->spellings = mem_zalloc(members->relation->column_count + 1, 1);
     }
     members->padded.len = 0;
     uint8_t *copy = out_add(&members->padded, json.len + PADDING);
@@ -248,7 +288,8 @@ static const uint8_t *make_copy(struct sql_members *members, struct bytes json)
     return copy;
 }
 
-enum members_outcome sql_members_read(struct sql_members *members, struct bytes json,
+/* Read each member as it comes. A later one overwrites the value of an earlier one. */
+static inline enum members_outcome read_in_order(struct sql_members *members, struct bytes json,
     struct sql_scratch *scratch, struct sql_value *values)
 {
     const uint8_t *copy = make_copy(members, json);
@@ -277,4 +318,51 @@ enum members_outcome sql_members_read(struct sql_members *members, struct bytes 
         at = moved;
     } while (at + 1 != json.len || copy[at] != '}');
     return MEMBERS_READ;
+}
+
+/* Choose the member of each column first, and read only those. */
+static enum members_outcome read_chosen(struct sql_members *members, struct bytes json,
+    struct sql_scratch *scratch, struct sql_value *values)
+{
+    size_t count = members->relation->column_count;
+    struct {
+        struct bytes json;
+        enum spelling spelling;
+    } *chosen = sql_scratch_alloc(scratch, count * sizeof(*chosen));
+    struct json_iter iter;
+    struct json_string string;
+    memset(chosen, 0, count * sizeof(*chosen));
+    const char *end = (const char *)bytes_end(json);
+    const char *start = json_space((const char *)json.data, end);
+    if (!json_open(&iter, bytes_of(start, (size_t)(end - start))))
+        return MEMBERS_NO_OBJECT;
+    struct bytes value;
+    while (json_next(&iter, &string, &value)) {
+        struct bytes name = sql_member_name(scratch, &string);
+        int32_t column = find_column(members, name);
+        if (column == NO_COLUMN || spelling_of(members, column, name) < chosen[column].spelling)
+            continue;
+        chosen[column].json = value;
+        chosen[column].spelling = spelling_of(members, column, name);
+    }
+    if (iter.failed || json_space(iter.at + 1, end) != end)
+        return MEMBERS_MALFORMED;
+    for (size_t i = 0; i < count; i++) {
+        const char *at = (const char *)chosen[i].json.data;
+        members->misfit_column = i;
+        members->misfit_value = chosen[i].json;
+        if (at && !take_value(members, (int32_t)i, &at, at + chosen[i].json.len, scratch, values))
+            return MEMBERS_MISFIT;
+    }
+    return MEMBERS_READ;
+}
+
+enum members_outcome sql_members_read(struct sql_members *members, struct bytes json,
+    struct sql_scratch *scratch, struct sql_value *values)
+{
+    enum members_outcome outcome = read_in_order(members, json, scratch, values);
+    /* A member that does not fit may not be the one that counts. */
+    if (outcome == MEMBERS_MISFIT || (outcome == MEMBERS_READ && members->mixed))
+        return read_chosen(members, json, scratch, values);
+    return outcome;
 }

@@ -21,10 +21,13 @@ struct sql_members {
     const struct sql_relation *relation;
     const bool *used; /* which columns are read */
     bool in_key;      /* the objects are keys of records */
+    bool as_written;  /* nested values keep the text that they have in the object: for dialect 7 */
 
     struct member_head *heads;
     size_t head_count, head_capacity;
-    struct out padded; /* the current object, followed by zeros */
+    struct out padded;  /* the current object, followed by zeros */
+    uint8_t *spellings; /* for each column: how the members that were seen have spelled its name */
+    bool mixed;         /* a column was found both by its exact name and in another letter case */
 
     /* After MEMBERS_MISFIT: the column, and the text of its value. */
     size_t misfit_column;
@@ -34,8 +37,9 @@ struct sql_members {
 enum members_outcome { MEMBERS_READ, MEMBERS_NO_OBJECT, MEMBERS_MALFORMED, MEMBERS_MISFIT };
 
 void sql_members_done(struct sql_members *members);
-/* Set the values of the used columns that an object has. They point into `json` or `scratch`. Of
- * several members with the same name the last one counts. */
+/* Set the values of the used columns that an object has. They point into `json` or `scratch`. A
+ * column takes the member of exactly its name, otherwise one that differs only in letter case and
+ * is not the exact name of another column. Of several such members, the last one counts. */
 enum members_outcome sql_members_read(struct sql_members *members, struct bytes json,
     struct sql_scratch *scratch, struct sql_value *values);
 

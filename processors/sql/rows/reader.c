@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "processors/remote/registry.h"
+#include "processors/sql/language/nested.h"
 #include "processors/sql/rows/decode.h"
 #include "protocol/base/mem.h"
 #include "protocol/formats/json/json.h"
@@ -62,6 +63,19 @@ static bool misfit_column(struct sql_reader *reader, size_t column, struct bytes
         (const char *)value.data);
     out_done(&type);
     return false;
+}
+
+/* Read a column from its text, unless the text is null. */
+static bool read_text(
+    struct sql_reader *reader, size_t column, struct bytes text, struct sql_scratch *scratch)
+{
+    struct sql_type type = reader->relation->columns[column].type;
+    struct sql_value *value = &reader->values[column];
+    bool as_written = reader->members.as_written && sql_is_nested(type);
+    if (!text.data ||
+        (as_written ? sql_text_read(text, type, value) : sql_text_take(scratch, text, type, value)))
+        return true;
+    return misfit_column(reader, column, text);
 }
 
 /* Read the JSON object of a key or a value. */
@@ -130,9 +144,8 @@ static bool read_delimited(
             continue;
         if (!sql_next_cell(&cells, scratch, &cell, &quoted))
             break;
-        if (reader->used[i] && (cell.len || quoted) &&
-            !sql_text_take(scratch, cell, relation->columns[i].type, &reader->values[i]))
-            return misfit_column(reader, i, cell);
+        if (reader->used[i] && (cell.len || quoted) && !read_text(reader, i, cell, scratch))
+            return false;
     }
     /* Spreadsheets write delimiters also after the last column. */
     while (value.len && sql_next_cell(&cells, scratch, &cell, &quoted)) {
@@ -166,15 +179,6 @@ static struct sql_value shown_text(struct bytes text, struct sql_scratch *scratc
     return value_text(to, len);
 }
 
-static bool read_text(
-    struct sql_reader *reader, size_t column, struct bytes text, struct sql_scratch *scratch)
-{
-    if (!text.data || sql_text_take(scratch, text, reader->relation->columns[column].type,
-                          &reader->values[column]))
-        return true;
-    return misfit_column(reader, column, text);
-}
-
 static bool read_key(struct sql_reader *reader, struct bytes key, struct sql_scratch *scratch)
 {
     const struct sql_relation *relation = reader->relation;
@@ -192,8 +196,12 @@ static bool read_key(struct sql_reader *reader, struct bytes key, struct sql_scr
     struct bytes json = json_value(key);
     if (json.data && json.data[0] == '{' && !sql_is_nested(relation->columns[column].type))
         return read_object(reader, &reader->key_members, json, scratch); /* {"id":1} */
-    return (json.data && sql_json_read(scratch, json, relation->columns[column].type,
-                             &reader->values[column])) ||
+    struct sql_type type = relation->columns[column].type;
+    struct sql_value *value = &reader->values[column];
+    if (reader->members.as_written && json.data && sql_is_nested(type) &&
+        sql_nested_as_written(scratch, json, type, value))
+        return true;
+    return (json.data && sql_json_read(scratch, json, type, value)) ||
            misfit_column(reader, column, key);
 }
 
@@ -226,7 +234,7 @@ static bool read_headers(
     memcpy(copy, json.data, json.len);
     reader->values[all] = value_text(copy, json.len);
     out_done(&json);
-    return true;
+    return read_text(reader, all, value_bytes(reader->values[all]), scratch);
 }
 
 /* ---- records --------------------------------------------------------------------------------- */

@@ -9,6 +9,7 @@
 
 #include <math.h>
 
+#include "processors/sql/language/nested.h"
 #include "protocol/formats/json/json.h"
 
 bool sql_write_key(struct out *out, const struct sql_column *columns,
@@ -91,7 +92,13 @@ void sql_write_order(struct out *out, const struct sql_order *order, struct sql_
         *out_add(out, 1) = order->nulls_first ? 0 : UINT8_MAX;
         return;
     }
-    sql_write_sortable(out, &value, 1);
+    if (value.tag == VALUE_TEXT && sql_is_nested(order->expr->type) && !order->dialect_7) {
+        struct sql_frame frame = { 0 };
+        sql_order_write(out, &frame, value, order->expr->type);
+        sql_scratch_done(&frame.scratch);
+    } else {
+        sql_write_sortable(out, &value, 1);
+    }
     for (size_t i = from; order->descending && i < out->len; i++)
         out->data[i] = (uint8_t)~out->data[i];
 }

@@ -1,4 +1,5 @@
 /* The reader of JSON objects, compared with one that has no remembered heads and no fast cases. */
+#include "processors/sql/language/words.h"
 #include "processors/sql/rows/members.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/random.h"
@@ -10,7 +11,7 @@
 enum { COLUMNS = 6, OBJECTS = 400, SEEDS = 100 };
 
 static const char *const names[] = { "n", "text", "real", "sixteen_letters_a", LONG_NAME, "unused",
-    "sixteen_letters_b", "other", "\\u006e", "" };
+    "sixteen_letters_b", "other", "\\u006e", "", "N", "TEXT" };
 static const enum sql_kind kinds[COLUMNS] = { SQL_BIGINT, SQL_VARCHAR, SQL_DOUBLE, SQL_BIGINT,
     SQL_VARCHAR, SQL_BIGINT };
 static const bool used[COLUMNS] = { true, true, true, true, true, false };
@@ -63,12 +64,20 @@ static bool read_plainly(struct bytes json, struct sql_scratch *scratch, struct 
     struct json_string name;
     if (!json_open(&iter, json_value(json)) || !iter.object)
         return false;
+    struct bytes exact[COLUMNS] = { 0 }, similar[COLUMNS] = { 0 };
     for (struct bytes value; json_next(&iter, &name, &value);) {
         for (size_t i = 0; i < COLUMNS; i++) {
-            if (used[i] && json_string_is(&name, bytes_text(names[i])) &&
-                !sql_json_read(scratch, value, sql_type_of(kinds[i]), &values[i]))
-                return false;
+            if (json_string_is(&name, bytes_text(names[i])))
+                exact[i] = value;
+            else if (word_equal(name.raw, names[i]))
+                similar[i] = value;
         }
+    }
+    for (size_t i = 0; i < COLUMNS; i++) {
+        struct bytes value = exact[i].data ? exact[i] : similar[i];
+        if (used[i] && value.data &&
+            !sql_json_read(scratch, value, sql_type_of(kinds[i]), &values[i]))
+            return false;
     }
     return true;
 }
