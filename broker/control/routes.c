@@ -18,7 +18,7 @@ struct route {
     const char *pattern; /* a path; one word in capitals stands for any text, also with slashes */
     route_handler *handle;
     unsigned flags;
-    /* For the manual. A member with ? may be missing. */
+    /* A member with ? may be missing. :bool or :int after it has its type checked here. */
     const char *body;     /* the members of the request body */
     const char *response; /* the status and the members of a successful response */
     const char *help;
@@ -39,7 +39,7 @@ static const struct route routes[] = {
     { "GET", "/v1/processors", control_list_processors, 0, "", "200 processors",
         "List the processors." },
     { "POST", "/v1/processors", control_load, 0,
-        "file name? config? replace? trusted? until_end? no_state?", "201 name",
+        "file name? config? replace?:bool trusted?:bool until_end?:bool no_state?:bool", "201 name",
         "Load a processor." },
     { "DELETE", "/v1/processors/NAME", control_unload, 0, "", "200 name", "Unload a processor." },
     { "POST", "/v1/processors/NAME/skip", control_skip, 0, "", "200 name skipped",
@@ -54,10 +54,11 @@ static const struct route routes[] = {
         "Import the progress of its tasks." },
 
     /* The SQL service logs statements when they end. */
-    { "POST", "/v1/sql", control_sql, UNLOGGED, "sql text? rows? memory? timeout_ms? files?",
+    { "POST", "/v1/sql", control_sql, UNLOGGED,
+        "sql text?:bool rows?:int memory?:int timeout_ms?:int files?",
         "200 end message? columns? rows? records? skipped? reason? next? continuous?",
         "Execute a statement." },
-    { "POST", "/v1/sql/ID", control_sql_next, UNLOGGED | EMPTY_NAME, "text? rows?",
+    { "POST", "/v1/sql/ID", control_sql_next, UNLOGGED | EMPTY_NAME, "text?:bool rows?:int",
         "200 columns rows records skipped next reason? continuous? end?",
         "Read the next page of a query." },
     { "DELETE", "/v1/sql/ID", control_sql_cancel, UNLOGGED | EMPTY_NAME, "", "200",
@@ -113,26 +114,20 @@ static const struct route *find_route(const struct control_request *request, str
     return found;
 }
 
-/* Optional members whose type is checked here. Their handlers would ignore a wrong type. */
-static const struct {
-    const char *member; /* spelled as in route.body */
-    bool boolean;       /* otherwise it is a whole number */
-} typed_members[] = { { "replace?", true }, { "trusted?", true }, { "until_end?", true },
-    { "no_state?", true }, { "text?", true }, { "rows?", false }, { "memory?", false },
-    { "timeout_ms?", false } };
-
-/* Refuse the request and return true if one of `typed_members` has the wrong type. */
+/* Refuse the request and return true if a member does not have the type that the route gives it. */
 static bool refuse_types(const struct route *route, struct control_request *request)
 {
-    for (size_t i = 0; i < ARRAY_COUNT(typed_members); i++) {
-        const char *member = typed_members[i].member;
-        size_t len = strlen(member) - 1;
-        bool boolean = typed_members[i].boolean;
-        const json_t *value = json_object_getn(request->body, member, len);
-        if (!value || json_is_null(value) || !strstr(route->body, member) ||
-            (boolean ? json_is_boolean(value) : json_is_integer(value)))
+    for (const char *member = route->body; *member; member += strspn(member, " ")) {
+        const char *name = member, *type = member + strcspn(member, ": ");
+        size_t len = strcspn(name, "?: ");
+        const json_t *value = json_object_getn(request->body, name, len);
+        member += strcspn(member, " ");
+        if (*type != ':' || !value || json_is_null(value))
             continue;
-        control_refuse(request, 400, "\"%.*s\" must be %s", (int)len, member,
+        bool boolean = bytes_begin_with(bytes_text(type), bytes_text(":bool"));
+        if (boolean ? json_is_boolean(value) : json_is_integer(value))
+            continue;
+        control_refuse(request, 400, "\"%.*s\" must be %s", (int)len, name,
             boolean ? "true or false" : "a whole number");
         return true;
     }

@@ -149,7 +149,8 @@ def routes(program: str) -> str:
     """Return the table of routes. No command prints it, so read the source."""
     def row(method: str, pattern: str, body: str, response: str, purpose: str) -> list[str]:
         status, *members = text_of(response).split()
-        return [code(f"{method} {pattern}"), prose(text_of(purpose)), ", ".join(map(code, text_of(body).split())),
+        request = [member.partition(":")[0] for member in text_of(body).split()]
+        return [code(f"{method} {pattern}"), prose(text_of(purpose)), ", ".join(map(code, request)),
                 status, ", ".join(map(code, members))]
     rows = found_all(ROUTE, (ROOT / "broker" / "control" / "routes.c").read_text(), r'^    { "[A-Z]')
     return table(["request", "purpose", "body", "status", "response"], (row(*found) for found in rows))
