@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Choose the tests of a build, and print their names or the targets that ninja must build for them."""
+"""Choose the tests of a build, and print their names, meson's options for their suites, or their targets for ninja."""
 
 import argparse
 import json
@@ -17,13 +17,16 @@ def tests_folder(target: dict[str, typing.Any], folder: str) -> bool:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("what", choices=["names", "targets"])
+    parser.add_argument("what", choices=["names", "options", "targets"])
     parser.add_argument("build", type=pathlib.Path)
     parser.add_argument("suites", help="separated by spaces; a test in a suite that is written as !SUITE is left out")
     parser.add_argument("folder", nargs="?", default="", help="only the unit tests of this folder")
     arguments = parser.parse_args()
     build = arguments.build.resolve()
     wanted = set(arguments.suites.split())
+    if arguments.what == "options":  # names are not enough: a unit test and a wire test can have the same one
+        print(*(f"--no-suite={suite[1:]}" if suite[0] == "!" else f"--suite={suite}" for suite in wanted), sep="\n")
+        return
     info = build / "meson-info"
     targets = {target["id"]: target for target in json.loads((info / "intro-targets.json").read_text())}
     for test in json.loads((info / "intro-tests.json").read_text()):
