@@ -17,6 +17,7 @@
 
 #include "protocol/kafka/compress.h"
 #include "protocol/text/c_locale.h"
+#include "protocol/text/trim.h"
 
 /* ---- parsers and printers of types ----------------------------------------------------------- */
 
@@ -398,20 +399,6 @@ struct topic_config topic_config_default(void)
     return config;
 }
 
-static bool is_blank(uint8_t byte)
-{
-    return byte == ' ' || byte == '\t' || byte == '\r' || byte == '\n';
-}
-
-static struct bytes bytes_trimmed(struct bytes text)
-{
-    while (text.len && is_blank(text.data[text.len - 1]))
-        text.len--;
-    while (text.len && is_blank(text.data[0]))
-        text = bytes_of(text.data + 1, text.len - 1);
-    return text;
-}
-
 int topic_config_set(struct topic_config *config, struct bytes name, struct bytes value,
     char *error, size_t error_size)
 {
@@ -421,7 +408,7 @@ int topic_config_set(struct topic_config *config, struct bytes name, struct byte
             (void)snprintf(error, error_size, "unknown key");
         return -ENOENT;
     }
-    value = bytes_trimmed(value);
+    value = text_trim(value);
     char text[TOPIC_CONFIG_VALUE_MAX + 1];
     bool fits = value.len <= TOPIC_CONFIG_VALUE_MAX && !memchr(value.data, '\0', value.len);
     if (fits) {

@@ -7,6 +7,7 @@
 #include <math.h>
 
 #include "protocol/text/c_locale.h"
+#include "protocol/text/trim.h"
 
 enum { NUMBER_LEN_MAX = 63 };
 #define REAL_MAX 1e15 /* above this, a double is too coarse to show a fraction */
@@ -77,24 +78,15 @@ int quantity_scale(struct bytes number, int64_t unit, int64_t *ret)
     return 0;
 }
 
-static struct bytes trimmed(struct bytes text)
-{
-    while (text.len && c_isspace(text.data[0]))
-        text = bytes_of(text.data + 1, text.len - 1);
-    while (text.len && c_isspace(text.data[text.len - 1]))
-        text.len--;
-    return text;
-}
-
 int quantity_read(struct bytes text, enum quantity kind, int64_t plain, int64_t *ret)
 {
-    text = trimmed(text);
+    text = text_trim(text);
     if (!text.len)
         return -EINVAL;
     size_t len = text.data[0] == '-' || text.data[0] == '+';
     while (len < text.len && (c_isdigit(text.data[len]) || text.data[len] == '.'))
         len++;
-    struct bytes unit = trimmed(bytes_of(text.data + len, text.len - len));
+    struct bytes unit = text_trim(bytes_of(text.data + len, text.len - len));
     if (!unit.len && kind != QUANTITY_INTERVAL && memchr(text.data, '.', len))
         return -EINVAL; /* refuse "1.000", which means a thousand in many countries */
     return quantity_scale(
