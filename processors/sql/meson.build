@@ -2,6 +2,9 @@
 sqlite_dep = dependency('sqlite3')
 subdir('functions')
 sql_lib = static_library('sql',
+  'adhoc/csv.c',
+  'adhoc/csv_cell.c',
+  'adhoc/csv_layout.c',
   'adhoc/file.c',
   'adhoc/group_table.c',
   'adhoc/groups.c',

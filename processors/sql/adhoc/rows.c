@@ -354,18 +354,16 @@ static bool next_line(struct sql_rows *rows)
 
 /* ---- files of the user ----------------------------------------------------------------------- */
 
-/* Read the next row of a file. Its offset is the line where it begins. */
 static bool next_file_row(struct sql_rows *rows)
 {
     struct sql_scanner *scanner = rows->scanner;
-    struct bytes text;
-    while (!sql_run_cancelled(scanner->run) && text_rows_next(&scanner->file, &text)) {
-        const struct sql_record record = {
-            .value = text, .ts = -1, .offset = (int64_t)scanner->file.row_line
-        };
-        atomic_fetch_add(&scanner->run->records, 1);
+    while (!sql_run_cancelled(scanner->run)) {
         sql_scratch_reset(rows->scratch);
-        if (sql_reader_read(&rows->reader, &record, rows->scratch))
+        int r = sql_file_next(&scanner->file, &rows->reader, rows->scratch);
+        if (r == 0)
+            break;
+        atomic_fetch_add(&scanner->run->records, 1);
+        if (r > 0)
             return true;
         sql_run_misfit(scanner->run, rows->reader.error);
     }
@@ -383,7 +381,8 @@ static bool next_file_row(struct sql_rows *rows)
 static int open_file(struct sql_scanner *scanner)
 {
     const struct sql_relation *relation = scanner->from->relation;
-    int r = scanner->run->source->reads_files ? sql_file_open(relation, &scanner->file) : -EACCES;
+    int r =
+        scanner->run->source->reads_files ? sql_file_open(scanner->from, &scanner->file) : -EACCES;
     return r ? sql_run_fails(scanner->run, r, "can't read %s: %s",
                    (const char *)relation->topic.data, c_strerror(-r))
              : 0;

@@ -5,7 +5,11 @@
 #include "processors/sql/language/parse.h"
 #include "protocol/formats/json/json.h"
 
-enum { FIELDS_MAX = 1000, DEPTH_MAX = 8 };
+enum {
+    INNER_FIELDS_MAX = 1000,
+    DEPTH_MAX = 8,
+    TIME_LEN_MIN = 10, /* characters of a text that is read as TIMESTAMP */
+};
 
 static enum sql_kind kind_of(struct bytes value)
 {
@@ -19,63 +23,77 @@ static enum sql_kind kind_of(struct bytes value)
     case '{': return SQL_STRUCT;
     case '[': return SQL_ARRAY;
     case '"':
-        return json_read_string(at + 1, end, &string) && string.raw.len >= SQL_SHAPE_TIME_MIN &&
+        return json_read_string(at + 1, end, &string) && string.raw.len >= TIME_LEN_MIN &&
                        sql_time_read(string.raw, &ignored)
                    ? SQL_TIMESTAMP
                    : SQL_VARCHAR;
     default: {
         struct sql_value number;
-        return sql_text_read(value, sql_type_of(SQL_BIGINT), &number) &&
-                       !memchr(at, '.', value.len) && !memchr(at, 'e', value.len)
-                   ? SQL_BIGINT
-                   : SQL_DOUBLE;
+        if (memchr(at, '.', value.len) || memchr(at, 'e', value.len) || memchr(at, 'E', value.len))
+            return SQL_DOUBLE;
+        if (sql_text_read(value, sql_type_of(SQL_BIGINT), &number))
+            return SQL_BIGINT;
+        return value.len <= SQL_DECIMAL_DIGITS_MAX ? SQL_DECIMAL : SQL_VARCHAR;
     }
     }
 }
 
-enum sql_kind sql_common_kind(enum sql_kind a, enum sql_kind b)
+/* Return a type that can hold the values of both types. */
+static enum sql_kind common_kind(enum sql_kind a, enum sql_kind b)
 {
     if (a == b || b == SQL_NULL)
         return a;
     if (a == SQL_NULL)
         return b;
-    bool numbers = (a == SQL_BIGINT || a == SQL_DOUBLE) && (b == SQL_BIGINT || b == SQL_DOUBLE);
-    return numbers ? SQL_DOUBLE : SQL_VARCHAR;
+    if (!sql_is_number(sql_type_of(a)) || !sql_is_number(sql_type_of(b)))
+        return SQL_VARCHAR;
+    return a == SQL_DOUBLE || b == SQL_DOUBLE ? SQL_DOUBLE : SQL_DECIMAL;
 }
 
-static void merge(struct arena *arena, struct sql_shape *shape, struct bytes value, int depth);
+static bool merge(struct arena *arena, struct sql_shape *shape, struct bytes value, int depth);
 
-/* Merge the members of an object or the elements of an array. */
-static void merge_parts(struct arena *arena, struct sql_shape *shape, struct bytes value, int depth)
+/* Return the index of a member, or the number of members. Most objects have the same order, so the
+ * search begins at `from`. */
+static size_t find_field(const struct sql_shape *shape, const struct json_string *name, size_t from)
+{
+    for (size_t i = 0; i < shape->field_count; i++) {
+        size_t at = (from + i) % shape->field_count;
+        if (json_string_is(name, shape->fields[at].name))
+            return at;
+    }
+    return shape->field_count;
+}
+
+/* Merge the members of an object or the elements of an array. Returns false if there are too many. */
+static bool merge_parts(struct arena *arena, struct sql_shape *shape, struct bytes value, int depth)
 {
     struct json_iter iter;
     struct json_string name = { 0 };
     struct bytes part;
     if (!json_open(&iter, value))
-        return;
-    while (json_next(&iter, &name, &part)) {
-        size_t i = 0;
-        while (
-            iter.object && i < shape->field_count && !json_string_is(&name, shape->fields[i].name))
-            i++;
-        if (i >= shape->field_count) {
-            if (shape->field_count >= FIELDS_MAX)
-                continue;
+        return true;
+    for (size_t i = 0; json_next(&iter, &name, &part); i++) {
+        i = iter.object ? find_field(shape, &name, i) : 0;
+        if (i == (depth ? INNER_FIELDS_MAX : SQL_SHAPE_FIELDS_MAX))
+            return false;
+        if (i == shape->field_count) {
             char *copy = sql_new(arena, name.raw.len + 1);
             size_t len = iter.object ? json_unescape(name.raw, copy) : 0;
             *SQL_APPEND(arena, shape->fields, shape->field_count) =
                 (struct sql_shape){ .name = bytes_of(copy, len) };
         }
-        merge(arena, &shape->fields[i], part, depth + 1);
+        if (!merge(arena, &shape->fields[i], part, depth + 1))
+            shape->fields[i].kind = SQL_VARCHAR;
     }
+    return true;
 }
 
-static void merge(struct arena *arena, struct sql_shape *shape, struct bytes value, int depth)
+static bool merge(struct arena *arena, struct sql_shape *shape, struct bytes value, int depth)
 {
     enum sql_kind kind = kind_of(value);
-    shape->kind = sql_common_kind(shape->kind, depth > DEPTH_MAX ? SQL_VARCHAR : kind);
-    if (shape->kind == kind && (kind == SQL_STRUCT || kind == SQL_ARRAY))
-        merge_parts(arena, shape, value, depth);
+    shape->kind = common_kind(shape->kind, depth > DEPTH_MAX ? SQL_VARCHAR : kind);
+    return shape->kind != kind || (kind != SQL_STRUCT && kind != SQL_ARRAY) ||
+           merge_parts(arena, shape, value, depth);
 }
 
 static void write_shape(struct out *out, const struct sql_shape *shape)
@@ -84,7 +102,9 @@ static void write_shape(struct out *out, const struct sql_shape *shape)
     if (!nested) {
         bool known = shape->kind != SQL_NULL && shape->kind != SQL_STRUCT;
         out_text(out, shape->kind == SQL_ARRAY ? "ARRAY<VARCHAR>" : "");
-        if (shape->kind != SQL_ARRAY)
+        if (shape->kind == SQL_DECIMAL)
+            sql_type_write(out, sql_decimal(SQL_DECIMAL_DIGITS_MAX, 0));
+        else if (shape->kind != SQL_ARRAY)
             sql_type_write(out, sql_type_of(known ? shape->kind : SQL_VARCHAR));
         return;
     }
@@ -100,9 +120,9 @@ static void write_shape(struct out *out, const struct sql_shape *shape)
     out_text(out, ">");
 }
 
-void sql_shape_add(struct arena *arena, struct sql_shape *shape, struct bytes json)
+bool sql_shape_add(struct arena *arena, struct sql_shape *shape, struct bytes json)
 {
-    merge(arena, shape, json, 0);
+    return merge(arena, shape, json, 0);
 }
 
 bool sql_shape_write_columns(struct out *out, const struct sql_shape *shape)

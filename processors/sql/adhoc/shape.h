@@ -5,7 +5,7 @@
 #include "processors/sql/language/type.h"
 #include "protocol/base/arena.h"
 
-enum { SQL_SHAPE_TIME_MIN = 10 }; /* characters of a text that is read as TIMESTAMP */
+enum { SQL_SHAPE_FIELDS_MAX = 10000 };
 
 /* The common type of the values added so far. A zeroed struct means that none were added. */
 struct sql_shape {
@@ -15,10 +15,9 @@ struct sql_shape {
     size_t field_count;
 };
 
-/* Return a type that can hold the values of both types. */
-enum sql_kind sql_common_kind(enum sql_kind a, enum sql_kind b);
-/* Add a valid JSON value without space around it. */
-void sql_shape_add(struct arena *arena, struct sql_shape *shape, struct bytes json);
+/* Add a valid JSON value without space around it. Returns false if members are left out because
+ * there are too many. An inner object with too many members becomes a text. */
+bool sql_shape_add(struct arena *arena, struct sql_shape *shape, struct bytes json);
 /* Append the members of the objects as declarations of columns: a BIGINT, b VARCHAR. Returns false
  * if not all values are objects, or if they have no members. */
 bool sql_shape_write_columns(struct out *out, const struct sql_shape *shape);

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -44,7 +45,7 @@ void text_rows_rewind(struct text_rows *rows)
         .line = 1,
         .after_cr = UINT64_MAX };
     if (lseek(rows->fd, 0, SEEK_SET) < 0)
-        (void)snprintf(rows->error, sizeof(rows->error), "%s", c_strerror(errno));
+        text_rows_fail(rows, "%s", c_strerror(errno));
 }
 
 /* Append a block to the text, converted to UTF-8. */
@@ -60,7 +61,7 @@ static void add_block(struct text_rows *rows, struct bytes block)
     if (rows->mark != TEXT_MARK_UTF16_LE && rows->mark != TEXT_MARK_UTF16_BE)
         out_bytes(&rows->text, block.data, block.len);
     else if (utf16_add(&rows->utf16, block, &rows->text) || (!block.len && utf16_end(&rows->utf16)))
-        (void)snprintf(rows->error, sizeof(rows->error), "the text is not valid UTF-16");
+        text_rows_fail(rows, "the text is not valid UTF-16");
 }
 
 /* Read more of the file. Returns false at its end and after an error. */
@@ -75,14 +76,14 @@ static bool read_more(struct text_rows *rows)
     rows->text.len = kept;
     rows->at = 0;
     if (kept > TEXT_ROW_MAX)
-        (void)snprintf(rows->error, sizeof(rows->error), "the row is longer than %d MiB%s",
-            TEXT_ROW_MAX >> 20, rows->in_quotes ? "; a closing quote may be missing" : "");
+        text_rows_fail(rows, "the row is longer than %d MiB%s", TEXT_ROW_MAX >> 20,
+            rows->in_quotes ? "; a closing quote may be missing" : "");
     while (!rows->ended && !*rows->error && rows->text.len < wanted) {
         ssize_t size = read(rows->fd, block, sizeof(block));
         if (size < 0 && errno == EINTR)
             continue;
         if (size < 0)
-            (void)snprintf(rows->error, sizeof(rows->error), "%s", c_strerror(errno));
+            text_rows_fail(rows, "%s", c_strerror(errno));
         else
             add_block(rows, bytes_of(block, (size_t)size));
         rows->ended = size <= 0;
@@ -131,11 +132,11 @@ static bool find_end(struct text_rows *rows)
     return at < len;
 }
 
-/* Return whether a row has only blanks and delimiters. */
+/* Return whether a row has only blanks and delimiters, or the mark with which DOS ends a file. */
 static bool is_empty(const struct text_rows *rows, struct bytes row)
 {
     size_t i = 0;
-    while (i < row.len && (row.data[i] == ' ' || row.data[i] == '\t' ||
+    while (i < row.len && (row.data[i] == ' ' || row.data[i] == '\t' || row.data[i] == 0x1a ||
                               (rows->delimiter && row.data[i] == rows->delimiter)))
         i++;
     return i == row.len;
@@ -157,7 +158,7 @@ bool text_rows_next(struct text_rows *rows, struct bytes *ret)
             count_line(rows, end);
             rows->looked++;
         } else if (rows->in_quotes) {
-            (void)snprintf(rows->error, sizeof(rows->error), "a closing quote is missing");
+            text_rows_fail(rows, "a closing quote is missing");
             return false;
         }
         rows->row_at = from;
@@ -175,4 +176,23 @@ void text_rows_back(struct text_rows *rows)
     rows->at = rows->looked = rows->row_at;
     rows->line = rows->row_line;
     rows->closed = 0;
+}
+
+void text_rows_fail(struct text_rows *rows, const char *format, ...)
+{
+    va_list args;
+    if (*rows->error)
+        return;
+    va_start(args, format);
+    (void)vsnprintf(rows->error, sizeof(rows->error), format, args);
+    va_end(args);
+}
+
+bool text_rows_check(struct text_rows *rows, struct bytes row)
+{
+    if (!bytes_utf8(row))
+        text_rows_fail(rows, "the text is not valid UTF-8: save the file as UTF-8");
+    else if (memchr(row.data, 0, row.len))
+        text_rows_fail(rows, "the text has a zero byte: save the file as UTF-8");
+    return !*rows->error;
 }

@@ -30,7 +30,7 @@ struct text_rows {
     bool begun, ended;
     enum text_mark mark;
     struct utf16 utf16;
-    char error[100]; /* "": none */
+    char error[200]; /* "": none */
 };
 
 /* Open a regular file. Returns 0 or -errno. */
@@ -43,5 +43,9 @@ void text_rows_rewind(struct text_rows *rows);
 bool text_rows_next(struct text_rows *rows, struct bytes *ret);
 /* Let text_rows_next return the last row again. */
 void text_rows_back(struct text_rows *rows);
+/* Set the error, unless there is one already. No further rows are read. */
+void text_rows_fail(struct text_rows *rows, const char *format, ...) PRINTF_LIKE(2, 3);
+/* Check that a row is UTF-8 without zero bytes. If not, set the error and return false. */
+bool text_rows_check(struct text_rows *rows, struct bytes row);
 
 #endif

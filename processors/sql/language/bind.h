@@ -20,7 +20,7 @@ struct sql_names {
     /* Make the relation of a file, or return NULL on an error (see sql_file_declare). If this
      * pointer is NULL, queries can't read files. */
     const struct sql_relation *(*file)(const void *file_context, struct arena *arena,
-        struct bytes function, struct bytes path, struct sql_error *error);
+        const struct sql_from *from, struct sql_error *error);
     const void *file_context;
 };
 

@@ -194,8 +194,7 @@ static void bind_file(struct sql_binder *binder, struct sql_from *from)
     else if (!names->file)
         bind_fail(binder, from->place, "files can't be read here");
     else
-        from->relation = names->file(names->file_context, binder->arena, from->name,
-            value_bytes(from->expr->constant), &error);
+        from->relation = names->file(names->file_context, binder->arena, from, &error);
     if (*error.text)
         bind_fail(binder, from->place, "%s", error.text);
 }

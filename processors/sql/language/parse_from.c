@@ -126,6 +126,28 @@ static bool sees_file(const struct sql_parser *parser)
            parse_sees_sign(parser, 1, "(");
 }
 
+/* Parse csv('path', option = value, ...). */
+static void parse_file(struct sql_parser *parser, struct sql_from *from)
+{
+    from->kind = FROM_FILE;
+    from->name = parser->token->text;
+    parser->token += 2;
+    struct bytes path = parse_string(parser, "the path of a file in quotes");
+    from->expr = sql_new(parser->arena, sizeof(*from->expr));
+    from->expr->constant = value_text(path.data, path.len);
+    while (parse_sign(parser, ",")) {
+        struct sql_property option = { .key = parse_name(parser, "the name of an option") };
+        if (!parse_sign(parser, "=>"))
+            parse_need_sign(parser, "=");
+        if (parser->token->kind == TOKEN_END || parser->token->kind == TOKEN_SIGN)
+            parse_expected(parser, "a value");
+        else
+            option.value = parser->token++->text;
+        *SQL_APPEND(parser->arena, from->options, from->option_count) = option;
+    }
+    parse_need_sign(parser, ")");
+}
+
 static struct sql_from *parse_relation(struct sql_parser *parser)
 {
     struct sql_from *from = sql_new(parser->arena, sizeof(*from));
@@ -139,13 +161,7 @@ static struct sql_from *parse_relation(struct sql_parser *parser)
     } else if (parse_word(parser, "unnest")) {
         parse_unnest(parser, from);
     } else if (sees_file(parser)) {
-        from->kind = FROM_FILE;
-        from->name = parser->token->text;
-        parser->token += 2;
-        struct bytes path = parse_string(parser, "the path of a file in quotes");
-        from->expr = sql_new(parser->arena, sizeof(*from->expr));
-        from->expr->constant = value_text(path.data, path.len);
-        parse_need_sign(parser, ")");
+        parse_file(parser, from);
     } else if (parse_sign(parser, "(")) {
         from->kind = FROM_QUERY;
         from->query = parse_query(parser);

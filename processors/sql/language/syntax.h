@@ -159,6 +159,11 @@ struct sql_column {
     bool hidden; /* not part of `*` */
 };
 
+struct sql_property {
+    struct bytes key, value;
+    struct sql_place place;
+};
+
 /* A relation of FROM. JOIN joins it to all relations before it. */
 struct sql_from {
     enum sql_from_kind kind;
@@ -168,9 +173,11 @@ struct sql_from {
     struct bytes *column_names;
     size_t column_name_count;
     struct sql_window window;
-    struct sql_query *query; /* FROM_QUERY */
-    struct sql_expr *expr;   /* the array of UNNEST; the path of a file */
-    bool ordinality;         /* UNNEST ... WITH ORDINALITY */
+    struct sql_query *query;      /* FROM_QUERY */
+    struct sql_expr *expr;        /* the array of UNNEST; the path of a file */
+    bool ordinality;              /* UNNEST ... WITH ORDINALITY */
+    struct sql_property *options; /* of a file */
+    size_t option_count;
     enum sql_join join;
     struct sql_expr *on;
     struct bytes *using_names;
@@ -281,11 +288,6 @@ enum sql_statement_kind {
     STATEMENT_RESUME,
     STATEMENT_RENAME, /* ALTER TABLE name RENAME TO new_name */
     STATEMENT_EMPTY,
-};
-
-struct sql_property {
-    struct bytes key, value;
-    struct sql_place place;
 };
 
 struct sql_column_def {

@@ -10,6 +10,7 @@
 #include "processors/sql/language/words.h"
 #include "protocol/base/mem.h"
 #include "protocol/formats/json/json.h"
+#include "protocol/text/trim.h"
 
 /* Return a relation whose only declared column is the value of the records. */
 static const struct sql_relation *declare_values(struct arena *arena, struct bytes topic)
@@ -71,7 +72,7 @@ int sql_each_newest(const struct sql_source *source, struct bytes topic,
 struct sampling {
     struct arena arena;
     struct sql_shape shape;
-    size_t records;
+    size_t records, others; /* those that are not blank; those of them that are no JSON objects */
 };
 
 /* Merge a record's shape into the common shape. A record with invalid UTF-8 is skipped, because it
@@ -82,11 +83,13 @@ static void add_record(void *context, struct bytes value, int64_t ts)
     uint32_t ignored;
     (void)registry_frame(value, &ignored, &value); /* no JSON text begins with a zero */
     struct bytes json = json_value(value);
+    if (!text_trim(value).len)
+        return;
     sampling->records++;
-    if (!json.data)
-        sampling->shape.kind = SQL_VARCHAR;
+    if (!json.data || json.data[0] != '{')
+        sampling->others++;
     else if (bytes_utf8(json))
-        sql_shape_add(&sampling->arena, &sampling->shape, json);
+        (void)sql_shape_add(&sampling->arena, &sampling->shape, json);
 }
 
 bool sql_infer_properties(
@@ -124,7 +127,8 @@ int sql_infer(const struct sql_source *source, struct bytes topic, struct bytes 
         out_text(ret, "CREATE STREAM ");
         sql_name_write(ret, name);
         out_text(ret, " (");
-        bool object = sql_shape_write_columns(ret, &sampling.shape);
+        bool object = sampling.others <= sampling.records / INFER_RECORDS_PER_MISFIT &&
+                      sql_shape_write_columns(ret, &sampling.shape);
         out_text(ret, object ? "" : "value VARCHAR");
         out_text(ret, ") WITH (topic = ");
         sql_literal_write(ret, topic);

@@ -5,7 +5,10 @@
 #include "processors/sql/adhoc/source.h"
 #include "processors/sql/language/syntax.h"
 
-enum { INFER_RECORDS = 1000 }; /* limit of records sampled per partition */
+enum {
+    INFER_RECORDS = 1000,          /* limit of records sampled per partition */
+    INFER_RECORDS_PER_MISFIT = 10, /* if more than one of these is no JSON object, all are texts */
+};
 
 /* Call `each` for the non-null values of the newest records in all partitions. Returns 0, -ENOENT
  * if there is no such topic, or another error of the source. */

@@ -111,6 +111,77 @@ TEST(select_files, finds_types_in_all_rows)
     CHECK_EXAMPLES(examples);
 }
 
+TEST(select_files, finds_the_header)
+{
+    static const char all[] = "SELECT name, n + 1 FROM csv('$')", rows[] = "Ann|2\nBob|3\n";
+    static const struct example examples[] = {
+        { "People\nname,n\nAnn,1\nBob,2\n", all, rows },
+        { "People, \"all\" of them\nMay 2026\n\nname;n;x;y\nAnn;1;;\nBob;2;;\n", all, rows },
+        { "People,\n,\nname,n\nAnn,1\nBob,2\n", all, rows },
+        { "# made by a program\nname\tn\nAnn\t1\nBob\t2\n\x1a", all, rows },
+        { "name, n\n\"Ann\", 1\nBob, \"2\"\n", all, rows },
+        { "name,n\nAnn,1\nname,n\nBob,2\n", all, rows },
+        { "a:b\nc:d\nname:n\nAnn:1\nBob:2", "SELECT * FROM csv('$', delimiter = ':', skip = 2)",
+            "Ann|1\nBob|2\n" },
+        { "Ann,1\nBob,2\n", "SELECT SUM(column2) FROM csv('$')", "3\n" },
+        { "Ann,x\nBob,y\n", "SELECT COUNT(*) FROM csv('$', header = false)", "2\n" },
+        { "land,2025,2026\nIE,1,2\n", "SELECT \"2026\" FROM csv('$')", "2\n" },
+        { ",a\n0,x\n1,y\n", "SELECT column1, a FROM csv('$')", "0|x\n1|y\n" },
+        { "name\nSmith, John\nDoe, Jane\n", "SELECT * FROM csv('$')",
+            "error: $, line 2: the row has more cells than the 1 of the first row: ' John'" },
+        { "id,n\n1,2\nPrinted in May\n", "SELECT * FROM csv('$')",
+            "error: $, line 3: this looks like a note, not a row: delete it, or write text = "
+            "true" },
+    };
+    CHECK_EXAMPLES(examples);
+}
+
+TEST(select_files, reads_numbers_as_people_write_them)
+{
+    static const char sum[] = "SELECT SUM(a) FROM csv('$')";
+    static const struct example examples[] = {
+        { "a,b\n9,NA\nNA,DE\n\"\",\n120,\n", "SELECT MAX(a), COUNT(a), MAX(b) FROM csv('$')",
+            "120|2|NA\n" },
+        { "a;b\n1,5;x\n1.234,25;y\n", sum, "1235.75\n" },
+        { "a,b\n\"1,234.5\",x\n-.5,y\n", sum, "1234.0\n" },
+        { "a;b\n1 234;x\n1'000;y\n\xe2\x88\x92"
+          "4;z\n",
+            sum, "2230\n" },
+        { "a;b\n1.250;0,5\n", sum, "1250\n" },
+        { "a;b\n1.250;x\n", sum, "1.25\n" },
+        { "a;b\n1,250;x\n", "SELECT b FROM csv('$')", "x\n" },
+        { "a;b\n1;x\n1,250;x\n", sum,
+            "error: $, line 3: 1,250 in the column a is ambiguous: write decimal = '.' or "
+            "decimal = ',' after the path" },
+        { "a;b\n1,250;x\n", "SELECT a FROM csv('$', decimal = ',')", "1.25\n" },
+        { "a\n12345678901234567.89\n0.01\n", sum, "12345678901234567.90\n" },
+        { "a\n-999\n1\n", "SELECT SUM(a) FROM csv('$', missing = '-999')", "1\n" },
+        { "a\n1.50\n", "SELECT a FROM csv('$', text = true)", "1.50\n" },
+        { "{\"a\":18446744073709551615}\n{\"a\":1}", "SELECT SUM(a) FROM json_lines('$')",
+            "18446744073709551616\n" },
+    };
+    CHECK_EXAMPLES(examples);
+}
+
+TEST(select_files, reads_dates_as_people_write_them)
+{
+    static const char last[] = "SELECT MAX(a) FROM csv('$')", day[] = "2026-02-01T00:00:00.000Z\n";
+    static const struct example examples[] = {
+        { "a\n31.01.2026\n1.2.2026\n", last, day },
+        { "a\n1/31/2026\n2/1/2026\n", last, day },
+        { "a\n2026/01/31\n2026/2/1\n", last, day },
+        { "a\n31-Jan-2026\n\"February 1, 2026\"\n", last, day },
+        { "a\n1/31/2026 12:05 AM\n1/31/2026 1:02:03 pm\n", last, "2026-01-31T13:02:03.000Z\n" },
+        { "a,b\n01/02/2026,31/01/2026\n", last, day },
+        { "a\n01/02/2026\n", last,
+            "error: $, line 2: 01/02/2026 in the column a is ambiguous: write dates = 'dmy' or "
+            "dates = 'mdy' after the path" },
+        { "a\n02/01/26\n", "SELECT a FROM csv('$', dates = 'mdy')", day },
+        { "a\n30.02.2026\n1.2.3\n", last, "30.02.2026\n" },
+    };
+    CHECK_EXAMPLES(examples);
+}
+
 TEST(select_files, names_the_place_of_a_mistake)
 {
     static const struct example examples[] = {

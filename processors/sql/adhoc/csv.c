@@ -1,0 +1,382 @@
+/* csv.c - see csv.h. */
+#include "processors/sql/adhoc/csv.h"
+
+#include "processors/sql/adhoc/csv_cell.h"
+#include "processors/sql/adhoc/csv_layout.h"
+#include "processors/sql/adhoc/shape.h"
+#include "processors/sql/language/parse.h"
+#include "processors/sql/language/words.h"
+#include "protocol/text/trim.h"
+
+enum {
+    DOUBLE_DIGITS = 17,       /* a longer number is no DOUBLE that a program has printed */
+    DOUBLE_WHOLE_DIGITS = 15, /* a DOUBLE holds each whole number of this length */
+    SHOWN_MAX = 40,
+};
+
+/* What the cells of a column have in common if they are read as numbers. */
+struct numbers {
+    int whole_digits, fraction_digits;
+    bool fractions, reals, grouped;
+    bool beyond_double, beyond_bigint;
+};
+
+struct csv_column {
+    struct bytes name;
+    unsigned readings; /* those that fit all cells; 0: it is a text */
+    bool has_values, has_cells;
+    struct numbers numbers[2]; /* for CSV_POINT and CSV_COMMA */
+    /* The first cell whose readings have different values; line 0: there is none. */
+    uint64_t ambiguous_line;
+    char ambiguous[SHOWN_MAX];
+};
+
+struct sql_csv {
+    struct csv_layout layout;
+    struct bytes header;  /* the row with the names, or null */
+    struct bytes missing; /* a further text that stands for NULL, or null */
+    unsigned readings;    /* those that the options allow */
+    bool short_years;
+    struct csv_column *columns;
+    size_t column_count;
+};
+
+/* ---- options --------------------------------------------------------------------------------- */
+
+/* Set an option. Returns NULL, or what its value must be. */
+static const char *set_option(struct sql_csv *csv, struct bytes key, struct bytes value)
+{
+    struct sql_value parsed = value_null();
+    if (word_equal(key, "delimiter")) {
+        bool tab = word_equal(value, "tab") || bytes_equal_text(value, "\\t");
+        csv->layout.delimiter = tab ? '\t' : value.len == 1 ? value.data[0] : 0;
+        return strchr("\"\r\n", csv->layout.delimiter) ? "one character, or 'tab'" : NULL;
+    }
+    if (word_equal(key, "skip")) {
+        bool valid = sql_text_read(value, sql_type_of(SQL_BIGINT), &parsed) && parsed.i >= 0;
+        csv->layout.skip = parsed.i;
+        return valid ? NULL : "a number of lines";
+    }
+    if (word_equal(key, "decimal")) {
+        csv->readings &= bytes_equal_text(value, ",") ? ~(unsigned)CSV_POINT : ~(unsigned)CSV_COMMA;
+        return bytes_equal_text(value, ",") || bytes_equal_text(value, ".") ? NULL : "'.' or ','";
+    }
+    if (word_equal(key, "dates")) {
+        unsigned order = word_equal(value, "dmy")   ? CSV_DAY_FIRST
+                         : word_equal(value, "mdy") ? CSV_MONTH_FIRST
+                                                    : CSV_YEAR_FIRST;
+        csv->readings &= ~(unsigned)CSV_DATES | order;
+        csv->short_years = true;
+        return order != CSV_YEAR_FIRST || word_equal(value, "ymd") ? NULL : "'dmy', 'mdy' or 'ymd'";
+    }
+    if (word_equal(key, "missing")) {
+        csv->missing = bytes_or_empty(value);
+        return NULL;
+    }
+    if (!word_equal(key, "header") && !word_equal(key, "text"))
+        return "";
+    if (!sql_text_read(value, sql_type_of(SQL_BOOLEAN), &parsed))
+        return "true or false";
+    if (word_equal(key, "header"))
+        csv->layout.header = parsed.i ? CSV_HEADER_YES : CSV_HEADER_NO;
+    else if (parsed.i)
+        csv->readings = 0;
+    return NULL;
+}
+
+static bool set_options(struct sql_csv *csv, const struct sql_from *from, struct sql_error *error)
+{
+    for (size_t i = 0; i < from->option_count; i++) {
+        struct bytes key = from->options[i].key;
+        const char *wanted = set_option(csv, key, from->options[i].value);
+        if (wanted && *wanted)
+            sql_fail(error, 0, 0, "%.*s must be %s", (int)key.len, (const char *)key.data, wanted);
+        else if (wanted)
+            sql_fail(error, 0, 0,
+                "csv has no option %.*s, but delimiter, header, skip, decimal, dates, missing and "
+                "text",
+                (int)key.len, (const char *)key.data);
+    }
+    return !*error->text;
+}
+
+/* ---- types ----------------------------------------------------------------------------------- */
+
+static void add_number(struct numbers *numbers, const struct csv_number *number)
+{
+    struct sql_value ignored;
+    if (number->whole_digits > numbers->whole_digits)
+        numbers->whole_digits = number->whole_digits;
+    if (number->fraction_digits > numbers->fraction_digits)
+        numbers->fraction_digits = number->fraction_digits;
+    numbers->fractions |= !number->whole;
+    numbers->reals |= number->real;
+    numbers->grouped |= number->grouped;
+    if (number->whole_digits <= DOUBLE_WHOLE_DIGITS && !number->fraction_digits)
+        return;
+    size_t first = strspn(number->text, "-0."), digits = 0;
+    for (size_t i = first; i < number->len; i++)
+        digits += number->text[i] != '.';
+    numbers->beyond_double |= number->whole || digits > DOUBLE_DIGITS;
+    numbers->beyond_bigint |= number->whole && !sql_text_read(bytes_of(number->text, number->len),
+                                                   sql_type_of(SQL_BIGINT), &ignored);
+}
+
+/* Keep the readings as numbers that fit a cell. Returns whether they give different values. */
+static bool add_numbers(struct csv_column *column, struct bytes cell, unsigned *fit)
+{
+    struct csv_number read[2];
+    for (unsigned i = 0; i < 2; i++) {
+        if (!(column->readings & CSV_POINT << i) || !csv_number_read(cell, ".,"[i], &read[i]))
+            continue;
+        read[i].text[read[i].len] = '\0';
+        add_number(&column->numbers[i], &read[i]);
+        *fit |= CSV_POINT << i;
+    }
+    return *fit == CSV_NUMBERS && read[0].len != read[1].len;
+}
+
+/* Keep the readings as dates that fit a cell. Returns whether they give different values. */
+static bool add_times(
+    const struct sql_csv *csv, const struct csv_column *column, struct bytes cell, unsigned *fit)
+{
+    int64_t time, before = 0;
+    bool differ = false;
+    for (unsigned order = CSV_YEAR_FIRST; order <= CSV_MONTH_FIRST; order <<= 1) {
+        if (!(column->readings & order) || !csv_time_read(cell, order, csv->short_years, &time))
+            continue;
+        differ |= *fit && time != before;
+        before = time;
+        *fit |= order;
+    }
+    return differ;
+}
+
+static bool is_missing(const struct sql_csv *csv, struct bytes cell, bool typed)
+{
+    return (csv->missing.data && bytes_equal(cell, csv->missing)) ||
+           (typed && csv_is_missing(cell));
+}
+
+static void add_cell(
+    const struct sql_csv *csv, struct csv_column *column, struct bytes cell, uint64_t line)
+{
+    column->has_cells |= cell.len > 0;
+    cell = text_trim(cell);
+    if (!column->readings || is_missing(csv, cell, true))
+        return;
+    unsigned fit = csv_readings(cell, column->readings & CSV_BOOLEAN, false);
+    bool differ = add_numbers(column, cell, &fit);
+    differ |= !fit && add_times(csv, column, cell, &fit);
+    column->readings = fit;
+    column->has_values = true;
+    if (differ && !column->ambiguous_line) {
+        column->ambiguous_line = line;
+        memcpy(column->ambiguous, cell.data, cell.len < SHOWN_MAX ? cell.len : SHOWN_MAX - 1);
+    }
+}
+
+/* Let the columns that have only one reading decide those that have two. */
+static void choose_readings(struct sql_csv *csv)
+{
+    unsigned seen = 0;
+    for (size_t i = 0; i < csv->column_count; i++) {
+        struct csv_column *column = &csv->columns[i];
+        column->readings = column->has_values ? column->readings : 0;
+        seen |= column->readings & (column->readings - 1) ? 0 : column->readings;
+    }
+    for (size_t i = 0; i < csv->column_count; i++) {
+        struct csv_column *column = &csv->columns[i];
+        unsigned common = column->readings & seen;
+        /* 1.250 is a fraction, unless the file is one of those that have decimal commas. */
+        if (column->readings == CSV_NUMBERS && !common && !column->numbers[0].grouped)
+            common = CSV_POINT;
+        column->readings = common ? common : column->readings;
+        if (!(column->readings & (column->readings - 1)))
+            column->ambiguous_line = 0;
+        column->readings &= -column->readings;
+    }
+}
+
+static struct sql_type type_of(const struct csv_column *column)
+{
+    const struct numbers *numbers = &column->numbers[column->readings == CSV_COMMA];
+    if (!(column->readings & CSV_NUMBERS))
+        return sql_type_of(!column->readings                 ? SQL_VARCHAR
+                           : column->readings == CSV_BOOLEAN ? SQL_BOOLEAN
+                                                             : SQL_TIMESTAMP);
+    if (!numbers->fractions) /* longer ones are identifiers */
+        return sql_type_of(numbers->beyond_bigint ? SQL_VARCHAR : SQL_BIGINT);
+    if (numbers->reals || !numbers->beyond_double ||
+        numbers->whole_digits + numbers->fraction_digits > SQL_DECIMAL_DIGITS_MAX)
+        return sql_type_of(SQL_DOUBLE);
+    return sql_decimal(SQL_DECIMAL_DIGITS_MAX, numbers->fraction_digits);
+}
+
+/* ---- the first pass -------------------------------------------------------------------------- */
+
+static bool has_name(const struct sql_csv *csv, const struct out *name)
+{
+    for (size_t i = 0; i < csv->column_count; i++) {
+        if (bytes_equal(csv->columns[i].name, bytes_of(name->data, name->len)))
+            return true;
+    }
+    return false;
+}
+
+/* Add a column, whose name is made unique. */
+static void add_column(struct arena *arena, struct sql_csv *csv, struct bytes cell)
+{
+    struct out name = { 0 };
+    if (cell.len)
+        out_bytes(&name, cell.data, cell.len);
+    else
+        out_printf(&name, "column%zu", csv->column_count + 1);
+    for (size_t len = name.len, next = 2; has_name(csv, &name); next++) {
+        name.len = len;
+        out_printf(&name, "_%zu", next);
+    }
+    struct csv_column column = { .readings = csv->readings };
+    column.name = bytes_of(memcpy(sql_new(arena, name.len), name.data, name.len), name.len);
+    *SQL_APPEND(arena, csv->columns, csv->column_count) = column;
+    out_done(&name);
+}
+
+/* Make a column of each cell of the first row. Returns how many there are up to the last name. */
+static size_t add_columns(struct arena *arena, struct sql_csv *csv, struct bytes row,
+    struct text_rows *rows, struct sql_scratch *scratch)
+{
+    struct sql_cells cells = { .line = row, .delimiter = csv->layout.delimiter };
+    struct bytes cell;
+    bool quoted;
+    size_t named = 1;
+    while (!*rows->error && csv_next_cell(&csv->layout, &cells, scratch, &cell, &quoted)) {
+        cell = csv->header.data ? text_trim(cell) : bytes_of("", 0);
+        add_column(arena, csv, cell);
+        named = cell.len ? csv->column_count : named;
+        if (csv->column_count > SQL_SHAPE_FIELDS_MAX)
+            text_rows_fail(rows, "the row has more than %d cells", SQL_SHAPE_FIELDS_MAX);
+    }
+    if (cells.failed)
+        text_rows_fail(rows, "a cell has text after its closing quote");
+    return named;
+}
+
+static void add_row(
+    struct sql_csv *csv, struct bytes row, struct text_rows *rows, struct sql_scratch *scratch)
+{
+    struct sql_cells cells = { .line = row, .delimiter = csv->layout.delimiter };
+    struct bytes cell;
+    bool quoted, typed = csv->columns[0].readings && csv->columns[0].has_values;
+    size_t count = 0, filled = 0;
+    sql_scratch_reset(scratch);
+    for (; csv_next_cell(&csv->layout, &cells, scratch, &cell, &quoted); count++) {
+        filled += cell.len > 0;
+        if (count < csv->column_count)
+            add_cell(csv, &csv->columns[count], cell, rows->row_line);
+        else if (cell.len)
+            text_rows_fail(rows, "the row has more cells than the %zu of the first row: '%.*s'",
+                csv->column_count, cell.len > SHOWN_MAX ? SHOWN_MAX : (int)cell.len,
+                (const char *)cell.data);
+    }
+    if (cells.failed)
+        text_rows_fail(rows, "a cell has text after its closing quote");
+    if (typed && !csv->columns[0].readings && filled == 1 && csv->column_count > 1)
+        text_rows_fail(rows, "this looks like a note, not a row: delete it, or write text = true");
+}
+
+bool sql_csv_next(const struct sql_csv *csv, struct text_rows *rows, struct bytes *ret)
+{
+    /* Files that were put one after the other repeat the header. */
+    bool found;
+    while ((found = text_rows_next(rows, ret)) && csv->column_count > 1 &&
+           bytes_equal(*ret, csv->header))
+        ;
+    return found;
+}
+
+const struct sql_csv *sql_csv_survey(struct arena *arena, const struct sql_from *from,
+    struct text_rows *rows, struct out *columns, struct sql_error *error)
+{
+    struct sql_csv *csv = sql_new(arena, sizeof(*csv));
+    struct sql_scratch scratch = { 0 };
+    struct bytes row;
+    *csv = (struct sql_csv){ .layout.skip = -1, .readings = CSV_ANY };
+    if (!set_options(csv, from, error))
+        return NULL;
+    csv_layout_find(&csv->layout, rows);
+    if (!text_rows_next(rows, &row) || !text_rows_check(rows, row))
+        return NULL;
+    if (csv->layout.header == CSV_HEADER_YES)
+        csv->header = bytes_of(memcpy(sql_new(arena, row.len), row.data, row.len), row.len);
+    size_t named = add_columns(arena, csv, row, rows, &scratch);
+    if (!csv->header.data)
+        text_rows_back(rows);
+    while (sql_csv_next(csv, rows, &row) && text_rows_check(rows, row))
+        add_row(csv, row, rows, &scratch);
+    sql_scratch_done(&scratch);
+    while (csv->column_count > named && !csv->columns[csv->column_count - 1].has_cells)
+        csv->column_count--;
+    choose_readings(csv);
+    for (size_t i = 0; i < csv->column_count; i++) {
+        out_text(columns, i ? ", " : "");
+        sql_name_write(columns, csv->columns[i].name);
+        out_text(columns, " ");
+        sql_type_write(columns, type_of(&csv->columns[i]));
+    }
+    return *rows->error ? NULL : csv;
+}
+
+/* ---- the second pass ------------------------------------------------------------------------- */
+
+void sql_csv_begin(const struct sql_csv *csv, const bool *used, struct text_rows *rows)
+{
+    struct bytes header;
+    csv_layout_begin(&csv->layout, rows);
+    if (csv->header.data)
+        (void)text_rows_next(rows, &header);
+    for (size_t i = 0; i < csv->column_count && !*rows->error; i++) {
+        const struct csv_column *column = &csv->columns[i];
+        if (!used[i] || !column->ambiguous_line)
+            continue;
+        rows->row_line = column->ambiguous_line;
+        text_rows_fail(rows, "%s in the column %.*s is ambiguous: write %s after the path",
+            column->ambiguous, column->name.len > SHOWN_MAX ? SHOWN_MAX : (int)column->name.len,
+            (const char *)column->name.data,
+            column->readings & CSV_NUMBERS ? "decimal = '.' or decimal = ','"
+                                           : "dates = 'dmy' or dates = 'mdy'");
+    }
+}
+
+static bool read_cell(const struct sql_csv *csv, const struct csv_column *column, struct bytes cell,
+    struct sql_type type, struct sql_scratch *scratch, struct sql_value *ret)
+{
+    struct csv_number number;
+    if (is_missing(csv, text_trim(cell), column->readings))
+        return true;
+    if (type.kind == SQL_VARCHAR || type.kind == SQL_BOOLEAN)
+        return sql_text_read(cell, type, ret);
+    if (type.kind == SQL_TIMESTAMP) {
+        *ret = value_int(0);
+        return csv_time_read(text_trim(cell), column->readings, csv->short_years, &ret->i);
+    }
+    return csv_number_read(text_trim(cell), column->readings == CSV_POINT ? '.' : ',', &number) &&
+           sql_text_take(scratch, bytes_of(number.text, number.len), type, ret);
+}
+
+bool sql_csv_read(const struct sql_csv *csv, struct bytes row, struct sql_reader *reader,
+    struct sql_scratch *scratch)
+{
+    struct sql_cells cells = { .line = row, .delimiter = csv->layout.delimiter };
+    struct bytes cell;
+    bool quoted;
+    for (size_t i = 0;
+         i < csv->column_count && csv_next_cell(&csv->layout, &cells, scratch, &cell, &quoted);
+         i++) {
+        if (reader->used[i] && (cell.len || quoted) &&
+            !read_cell(csv, &csv->columns[i], cell, reader->relation->columns[i].type, scratch,
+                &reader->values[i]))
+            return false;
+    }
+    return !cells.failed;
+}
