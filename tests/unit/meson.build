@@ -115,6 +115,7 @@ unit_tests = {
   'processors/sql/language/statement_size': [processors_dep],
   'processors/sql/live/live': [processors_dep],
   'processors/sql/live/live_changes': [engine_dep],
+  'processors/sql/rows/aggregates': [processors_dep],
   'processors/sql/rows/format_records': [processors_dep],
   'processors/sql/rows/members': [processors_dep],
   'processors/sql/session/registered': [processors_dep],
@@ -224,6 +225,7 @@ unit_tests = {
 types = custom_target('types', input: 'protocol/kafka/types.schema', output: ['types.h', 'types.c'],
   command: [python, generate, '@INPUT@', '@OUTPUT0@', '@OUTPUT1@'], depend_files: generate)
 unit_test_sources = {
+  'aggregates': files('processors/sql/sql_test.c'),
   'attempt_log': attempt_log_source,
   'committed': committed_source,
   'classic_group': files('broker/groups/group_world.c'),

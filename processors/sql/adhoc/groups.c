@@ -1,8 +1,6 @@
 /* groups.c - see groups.h. */
 #include "processors/sql/adhoc/groups.h"
 
-#include <stdlib.h>
-
 #include "processors/sql/rows/writer.h"
 #include "protocol/base/mem.h"
 
@@ -63,37 +61,13 @@ bool sql_groups_add_total(struct sql_groups *groups)
 
 /* ---- lists ----------------------------------------------------------------------------------- */
 
-static int compare_entries(const void *a, const void *b)
-{
-    const struct bytes *x = a, *y = b;
-    return bytes_compare(*x, *y);
-}
-
 /* Sort the entries, and drop those that the aggregate does not need. */
 static void order_list(const struct sql_aggregate *aggregate, struct sql_list *list)
 {
-    struct sql_entries entries = sql_entries_in(&list->entries);
-    struct bytes *all = NULL;
     struct out ordered = { 0 };
-    size_t count = 0, capacity = 0, kept = 0;
-    bool greatest = aggregate->list == LIST_GREATEST;
-    size_t limit = greatest || aggregate->list == LIST_LEAST ? aggregate->limit : SIZE_MAX;
     if (list->ordered == list->entries.len)
         return;
-    for (struct bytes entry; sql_next_entry(&entries, &entry);) {
-        mem_grow(all, &capacity, count + 1);
-        all[count++] = entry;
-    }
-    if (count)
-        qsort(all, count, sizeof(*all), compare_entries);
-    for (size_t i = 0; i < count && kept < limit; i++) {
-        size_t at = greatest ? count - 1 - i : i;
-        bool repeated = aggregate->list == LIST_DISTINCT && i && bytes_equal(all[at], all[at - 1]);
-        if (!repeated)
-            sql_put_entry(&ordered, all[at]);
-        kept += !repeated;
-    }
-    mem_free(all);
+    sql_list_order(aggregate, sql_entries_in(&list->entries), &ordered);
     out_done(&list->entries);
     list->entries = ordered;
     list->ordered = ordered.len;

@@ -94,23 +94,12 @@ void sqlite_write_call(
 /* Return the name of SQLite's aggregate if it computes the same, or NULL. */
 static const char *own_aggregate(const struct sql_expr *expr)
 {
-    switch ((enum sql_aggregate_kind)expr->aggregate) {
-    case AGGREGATE_COUNT: return "count";
-    case AGGREGATE_MIN: return "min";
-    case AGGREGATE_MAX: return "max";
-    case AGGREGATE_SUM: return expr->over ? "sum" : NULL;
-    case AGGREGATE_AVG: return expr->over ? "avg" : NULL;
-    case AGGREGATE_NONE:
-    case AGGREGATE_TOPK:
-    case AGGREGATE_COLLECT_LIST:
-    case AGGREGATE_COLLECT_SET:
-    case AGGREGATE_FIRST:
-    case AGGREGATE_LAST:
-    default: return NULL;
-    }
+    static const char *const names[] = { NULL, "count", "sum", "avg", "min", "max" };
+    bool adds = expr->aggregate == AGGREGATE_SUM || expr->aggregate == AGGREGATE_AVG;
+    return expr->aggregate > AGGREGATE_MAX || (adds && !expr->over) ? NULL : names[expr->aggregate];
 }
 
-/* Return the site of an aggregate, which has its first argument as the only parameter. */
+/* Return the site of an aggregate, whose parameters are its arguments that are not constant. */
 static const struct sqlite_site *aggregate_site(
     struct sqlite_query *query, const struct sql_expr *expr)
 {
@@ -125,8 +114,14 @@ static const struct sqlite_site *aggregate_site(
     site->expr->distinct = false; /* SQLite removes repeated values */
     site->expr->args = sql_new(arena, expr->arg_count * sizeof(*expr->args));
     for (size_t i = 0; i < expr->arg_count; i++)
-        site->expr->args[i] = i ? expr->args[i] : new_parameter(site, expr->args[i]);
-    const struct sql_query one = { .aggregates = &site->expr, .aggregate_count = 1 };
+        site->expr->args[i] = i && (expr->args[i]->run == run_literal ||
+                                       (i == 1 && expr->aggregate <= AGGREGATE_PERCENTILE_DISC &&
+                                           expr->aggregate >= AGGREGATE_PERCENTILE_CONT))
+                                  ? expr->args[i]
+                                  : new_parameter(site, expr->args[i]);
+    const struct sql_query one = {
+        .aggregates = &site->expr, .aggregate_count = 1, .from = query->run->query->from
+    };
     site->aggregate = sql_aggregates_of(arena, &one).items[0];
     create_function(site);
     return site;
@@ -158,7 +153,12 @@ void sqlite_write_aggregate(struct sqlite_query *query, const struct sql_expr *e
         out_text(&query->text, "*");
     else
         sqlite_write_expr(query, expr->args[0]);
-    if (expr->aggregate == AGGREGATE_FIRST || expr->aggregate == AGGREGATE_LAST)
+    const struct sqlite_site *site = own ? NULL : aggregate_site(query, expr);
+    for (size_t i = 1; site && i < site->leaf_count; i++) {
+        out_text(&query->text, ", ");
+        sqlite_write_expr(query, site->leaves[i]);
+    }
+    if (site && site->aggregate.position && !expr->distinct)
         write_position(query, expr);
     out_text(&query->text, ")");
     if (expr->filter) {

@@ -120,7 +120,7 @@ static void step(sqlite3_context *context, int count, sqlite3_value **args)
     if (!*state)
         *state = mem_zalloc(1, sizeof(**state));
     struct sql_frame *frame = begin_call(site, args);
-    for (int i = 0; i < 3 && count > 3; i++)
+    for (int i = 0; i < 3 && (size_t)count > site->leaf_count; i++)
         record[i] = sqlite_get(args[count - 3 + i], sql_type_of(SQL_BIGINT));
     struct sql_value value = sql_aggregate_argument(aggregate, frame);
     entry->len = 0;

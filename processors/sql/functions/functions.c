@@ -4,9 +4,9 @@
 void sql_each_function(
     void (*each)(void *context, const struct sql_function *function), void *context)
 {
-    const struct sql_function *const tables[] = { sql_operators, sql_number_functions,
-        sql_math_functions, sql_text_functions, sql_time_functions, sql_json_functions,
-        sql_regexp_functions };
+    const struct sql_function *const tables[] = { sql_operators, sql_aggregate_functions,
+        sql_number_functions, sql_math_functions, sql_text_functions, sql_time_functions,
+        sql_json_functions, sql_regexp_functions };
     for (size_t i = 0; i < ARRAY_COUNT(tables); i++) {
         for (const struct sql_function *function = tables[i]; function->name; function++)
             each(context, function);

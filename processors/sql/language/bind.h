@@ -84,6 +84,10 @@ void bind_decimal_call(struct sql_binder *binder, struct sql_expr *call);
 /* If a conversion of BIGINT to DOUBLE could change how these operands compare, replace them by
  * BYTES that compare exactly, and return true. */
 bool bind_exact_comparison(struct sql_binder *binder, struct sql_expr **args, size_t count);
+/* Return the first row of sql_aggregate_functions with the name of a call, or NULL. */
+const struct sql_function *bind_find_aggregate(const struct sql_expr *call);
+void bind_aggregate(
+    struct sql_binder *binder, struct sql_expr *expr, const struct sql_function *first);
 /* Choose the function of a call whose arguments are bound. */
 void bind_function(struct sql_binder *binder, struct sql_expr *expr);
 struct sql_type bind_array_of(struct sql_binder *binder, struct sql_type element);

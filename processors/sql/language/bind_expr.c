@@ -3,123 +3,18 @@
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/words.h"
 
-/* ---- aggregates and window functions --------------------------------------------------------- */
-
-struct aggregate {
-    const char *name;
-    enum sql_aggregate_kind kind;
-    size_t args;
-};
-
-static const struct aggregate *find_aggregate(const struct sql_expr *expr)
-{
-    static const struct aggregate aggregates[] = { { "count", AGGREGATE_COUNT, 1 },
-        { "sum", AGGREGATE_SUM, 1 }, { "avg", AGGREGATE_AVG, 1 }, { "min", AGGREGATE_MIN, 1 },
-        { "max", AGGREGATE_MAX, 1 }, { "topk", AGGREGATE_TOPK, 2 },
-        { "collect_list", AGGREGATE_COLLECT_LIST, 1 }, { "array_agg", AGGREGATE_COLLECT_LIST, 1 },
-        { "collect_set", AGGREGATE_COLLECT_SET, 1 }, { "first", AGGREGATE_FIRST, 1 },
-        { "earliest_by_offset", AGGREGATE_FIRST, 1 }, { "last", AGGREGATE_LAST, 1 },
-        { "latest_by_offset", AGGREGATE_LAST, 1 } };
-    for (size_t i = 0; i < ARRAY_COUNT(aggregates); i++) {
-        if (word_equal(expr->names[0], aggregates[i].name))
-            return &aggregates[i];
-    }
-    return NULL;
-}
-
-static void set_aggregate_type(
-    struct sql_binder *binder, struct sql_expr *expr, enum sql_aggregate_kind kind)
-{
-    struct sql_type arg = expr->args[0]->type;
-    switch (kind) {
-    case AGGREGATE_COUNT: expr->type = sql_type_of(SQL_BIGINT); break;
-    case AGGREGATE_SUM:
-    case AGGREGATE_AVG:
-        if (!sql_is_number(arg) && arg.kind != SQL_NULL && arg.kind != SQL_INTERVAL)
-            bind_fail(binder, expr->place, "%.*s needs numbers", (int)expr->names[0].len,
-                (const char *)expr->names[0].data);
-        expr->type = kind == AGGREGATE_AVG     ? sql_type_of(SQL_DOUBLE)
-                     : arg.kind == SQL_DECIMAL ? sql_decimal(binder->dialect_7 && !sql_is_wide(arg)
-                                                                 ? SQL_NARROW_DIGITS_MAX
-                                                                 : SQL_DECIMAL_DIGITS_MAX,
-                                                     arg.scale)
-                                               : arg;
-        if (kind == AGGREGATE_AVG && arg.kind != SQL_DOUBLE && arg.kind != SQL_NULL)
-            expr->args[0] = bind_cast(binder, expr->args[0], sql_type_of(SQL_DOUBLE));
-        break;
-    case AGGREGATE_TOPK:
-        if (expr->args[1]->kind != EXPR_LITERAL || expr->args[1]->type.kind != SQL_BIGINT ||
-            expr->args[1]->constant.i < 1 || expr->args[1]->constant.i > 1000)
-            bind_fail(binder, expr->args[1]->place, "TOPK(x, k) needs a number from 1 to 1000");
-        FALLTHROUGH;
-    case AGGREGATE_COLLECT_LIST:
-    case AGGREGATE_COLLECT_SET: expr->type = bind_array_of(binder, arg); break;
-    case AGGREGATE_MIN:
-    case AGGREGATE_MAX:
-    case AGGREGATE_FIRST:
-    case AGGREGATE_LAST:
-    case AGGREGATE_NONE:
-    default: expr->type = arg;
-    }
-}
-
-static void bind_aggregate(
-    struct sql_binder *binder, struct sql_expr *expr, const struct aggregate *aggregate)
-{
-    struct sql_query *query = binder->query;
-    bool star = expr->arg_count == 1 && expr->args[0]->kind == EXPR_STAR;
-    if (binder->in_aggregate || (binder->no_aggregates && !expr->over))
-        bind_fail(binder, expr->place, "%.*s can't be used here%s", (int)expr->names[0].len,
-            (const char *)expr->names[0].data,
-            binder->in_aggregate ? ", inside of another aggregate"
-                                 : "; HAVING is for conditions on it");
-    if (!star && expr->arg_count != aggregate->args)
-        bind_fail(binder, expr->place, "%s needs %zu argument%s", aggregate->name, aggregate->args,
-            aggregate->args == 1 ? "" : "s");
-    if (*binder->error->text)
-        return;
-    if (star) {
-        if (aggregate->kind != AGGREGATE_COUNT)
-            bind_fail(binder, expr->place, "only COUNT can have *");
-        expr->args[0]->type = sql_type_of(SQL_BIGINT);
-        expr->args[0]->constant = value_int(1);
-        expr->args[0]->run = run_literal;
-        expr->args[0]->bound = true;
-    }
-    binder->in_aggregate = !expr->over;
-    for (size_t i = 0; i < expr->arg_count; i++)
-        bind_expr(binder, expr->args[i]);
-    if (expr->filter)
-        bind_condition(binder, expr->filter, "FILTER");
-    binder->in_aggregate = false;
-    if (*binder->error->text)
-        return;
-    set_aggregate_type(binder, expr, aggregate->kind);
-    expr->aggregate = (uint8_t)aggregate->kind;
-    if (expr->over)
-        return;
-    query->grouped = true;
-    for (size_t i = 0; i < query->aggregate_count; i++) {
-        if (sql_expr_equal(query->aggregates[i], expr))
-            return;
-    }
-    if (query->aggregate_count == SQL_GROUPS_MAX)
-        bind_fail(binder, expr->place, "a query can have at most %d aggregates", SQL_GROUPS_MAX);
-    *SQL_APPEND(binder->arena, query->aggregates, query->aggregate_count) = expr;
-}
-
-/* ---- other expressions ----------------------------------------------------------------------- */
-
 static void bind_call(struct sql_binder *binder, struct sql_expr *expr)
 {
-    const struct aggregate *aggregate = find_aggregate(expr);
+    const struct sql_function *aggregate = bind_find_aggregate(expr);
     bool in_over = binder->in_over;
     if (expr->over && (in_over || binder->in_aggregate || binder->no_aggregates))
         bind_fail(binder, expr->place,
             "a function with OVER can't be used here; QUALIFY is for conditions on it");
-    if (expr->ignore_nulls && (aggregate || !expr->over))
-        bind_fail(binder, expr->place,
-            "only LAG, LEAD, FIRST_VALUE, LAST_VALUE and NTH_VALUE can have IGNORE NULLS");
+    if (expr->order_count && !aggregate)
+        bind_fail(binder, expr->place, "only aggregates can have ORDER BY and WITHIN GROUP");
+    if (expr->ignore_nulls && !aggregate && !expr->over)
+        bind_fail(
+            binder, expr->place, "only aggregates and functions with OVER can have IGNORE NULLS");
     binder->in_over |= expr->over != NULL;
     if (aggregate)
         bind_aggregate(binder, expr, aggregate);
@@ -259,6 +154,17 @@ static bool equal_lists(
     return equal;
 }
 
+/* Return whether two calls order their rows and treat NULL in the same way. */
+static bool equal_clauses(const struct sql_expr *a, const struct sql_expr *b)
+{
+    bool equal = a->order_count == b->order_count && a->ignore_nulls == b->ignore_nulls &&
+                 a->respect_nulls == b->respect_nulls;
+    for (size_t i = 0; equal && i < a->order_count; i++)
+        equal = a->order[i].descending == b->order[i].descending &&
+                a->order[i].nulls_first == b->order[i].nulls_first;
+    return equal;
+}
+
 bool sql_expr_equal(const struct sql_expr *a, const struct sql_expr *b)
 {
     if (a == b)
@@ -275,7 +181,7 @@ bool sql_expr_equal(const struct sql_expr *a, const struct sql_expr *b)
         return a->from == b->from && a->column == b->column;
     if (a->kind == EXPR_LITERAL)
         return a->constant.tag == b->constant.tag && value_same(a->constant, b->constant);
-    if (a->kind == EXPR_CALL && !word_same(a->names[0], b->names[0]))
+    if (a->kind == EXPR_CALL && (!word_same(a->names[0], b->names[0]) || !equal_clauses(a, b)))
         return false;
     return equal_lists(a->args, a->arg_count, b->args, b->arg_count);
 }

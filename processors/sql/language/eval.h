@@ -44,8 +44,9 @@ struct sql_frame {
     const struct sql_value *parameters;          /* see run_parameter in sqlite_call.c */
     struct sql_scratch scratch;
     int64_t now_ms;
-    void *match;  /* pcre2's memory; or NULL */
-    void *locale; /* for Unicode case mapping; or NULL */
+    uint64_t sequence; /* grows with each row that an aggregate takes, to keep their order */
+    void *match;       /* pcre2's memory; or NULL */
+    void *locale;      /* for Unicode case mapping; or NULL */
     /* Set if a value can't be computed for this row, for example after an overflow or a failed
      * conversion. The result is then NULL. */
     bool failed;
@@ -108,14 +109,43 @@ enum sql_aggregate_kind {
     AGGREGATE_AVG,
     AGGREGATE_MIN,
     AGGREGATE_MAX,
-    AGGREGATE_TOPK,         /* the k greatest values */
-    AGGREGATE_COLLECT_LIST, /* all values, in the order of the records */
-    AGGREGATE_COLLECT_SET,  /* all different values */
-    AGGREGATE_FIRST,        /* the value in the oldest record */
+    AGGREGATE_TOPK,
+    AGGREGATE_COLLECT_LIST,
+    AGGREGATE_STRING_AGG,
+    AGGREGATE_FIRST,
     AGGREGATE_LAST,
+    /* These count how often each value occurs. */
+    AGGREGATE_PERCENTILE_CONT,
+    AGGREGATE_PERCENTILE_DISC,
+    AGGREGATE_MODE,
+    AGGREGATE_HISTOGRAM,
+    /* These are computed from moments: see rows/moments.h. */
+    AGGREGATE_VAR_SAMP,
+    AGGREGATE_VAR_POP,
+    AGGREGATE_STDDEV_SAMP,
+    AGGREGATE_STDDEV_POP,
+    AGGREGATE_COVAR_SAMP, /* from here on, with two arguments */
+    AGGREGATE_COVAR_POP,
+    AGGREGATE_CORR,
+    AGGREGATE_REGR_SLOPE,
+    AGGREGATE_REGR_INTERCEPT,
 };
 
-/* Call `each` for all functions and operators: see functions/functions.h. */
+/* The variant of an aggregate's sql_function is its kind and these flags. */
+enum {
+    AGGREGATE_KIND_MASK = 0xff,
+    AGGREGATE_DISTINCT = 1 << 8,     /* also without the word */
+    AGGREGATE_ORDERED = 1 << 9,      /* it can have ORDER BY */
+    AGGREGATE_KEEPS_NULLS = 1 << 10, /* unless the call says otherwise */
+    AGGREGATE_BY_OFFSET = 1 << 11,   /* within a partition, offsets order the rows, not times */
+    AGGREGATE_BY_LEAST = 1 << 12,    /* the second argument orders the rows */
+    AGGREGATE_BY_GREATEST = 1 << 13,
+    AGGREGATE_ANY_ROW = 1 << 14, /* it also takes rows that have no order */
+};
+/* The aggregates have no `run`. Rows of one name follow each other, and a NULL name ends them. */
+extern const struct sql_function sql_aggregate_functions[];
+
+/* Call `each` for all functions, operators and aggregates: see functions/functions.h. */
 void sql_each_function(
     void (*each)(void *context, const struct sql_function *function), void *context);
 

@@ -99,6 +99,28 @@ static struct sql_expr *parse_literal(struct sql_parser *parser)
 
 /* ---- calls ----------------------------------------------------------------------------------- */
 
+/* Parse what follows ORDER BY in the call of an aggregate. */
+static void parse_call_order(struct sql_parser *parser, struct sql_expr *call)
+{
+    struct sql_order *order = parse_order(parser, &call->order_count);
+    for (size_t i = 0; i < call->order_count; i++) {
+        add_arg(parser, call, order[i].expr);
+        order[i].expr = NULL;
+    }
+    call->order = order;
+}
+
+static void parse_within_group(struct sql_parser *parser, struct sql_expr *call)
+{
+    if (call->order_count || !parse_words(parser, "within", "group"))
+        return;
+    parse_need_sign(parser, "(");
+    parse_need_word(parser, "order");
+    parse_need_word(parser, "by");
+    parse_call_order(parser, call);
+    parse_need_sign(parser, ")");
+}
+
 /* Parse what follows the name of a function. */
 static struct sql_expr *parse_call(struct sql_parser *parser)
 {
@@ -122,8 +144,12 @@ static struct sql_expr *parse_call(struct sql_parser *parser)
             add_arg(parser, call, parse_expr(parser));
         while (parse_sign(parser, ","));
         parse_null_treatment(parser, call);
+        if (parse_words(parser, "order", "by"))
+            parse_call_order(parser, call);
+        parse_null_treatment(parser, call);
     }
     parse_need_sign(parser, ")");
+    parse_within_group(parser, call);
     parse_null_treatment(parser, call);
     if (parse_sees_word(parser, 0, "filter") && parse_sees_sign(parser, 1, "(")) {
         parser->token += 2;

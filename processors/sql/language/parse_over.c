@@ -86,6 +86,8 @@ void parse_windows(struct sql_parser *parser, struct sql_query *query)
 
 void parse_null_treatment(struct sql_parser *parser, struct sql_expr *call)
 {
-    if (!parse_words(parser, "respect", "nulls"))
+    if (parse_words(parser, "respect", "nulls"))
+        call->respect_nulls = true;
+    else
         call->ignore_nulls |= parse_words(parser, "ignore", "nulls");
 }

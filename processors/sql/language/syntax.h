@@ -66,8 +66,8 @@ struct sql_bound {
         BOUND_LAST, /* UNBOUNDED FOLLOWING */
     } kind;
     /* Of PRECEDING and FOLLOWING. After bind.h, a literal from 0 on. For ROWS and GROUPS it is a
-     * BIGINT. For RANGE it has the type of the only ORDER BY key, or is an interval (also of months)
-     * if that is a TIMESTAMP or a TIME. */
+     * BIGINT. For RANGE it has the type of the only ORDER BY key, or is an interval (also of
+     * months) if that is a TIMESTAMP or a TIME. */
     struct sql_expr *offset;
 };
 
@@ -115,8 +115,12 @@ struct sql_expr {
     struct sql_digits exact;
     struct sql_cast cast;
     struct sql_query *query;
-    bool distinct;           /* COUNT(DISTINCT x) */
-    bool ignore_nulls;       /* LAG(x) IGNORE NULLS */
+    bool distinct;     /* COUNT(DISTINCT x) */
+    bool ignore_nulls; /* LAG(x) IGNORE NULLS */
+    bool respect_nulls;
+    /* ORDER BY of an aggregate. Its expressions are the last `order_count` of `args`. */
+    const struct sql_order *order;
+    size_t order_count;
     struct sql_expr *filter; /* FILTER (WHERE x) */
     struct sql_over *over;
 

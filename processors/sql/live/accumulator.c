@@ -111,6 +111,18 @@ bool live_acc_read(struct live_task *task, struct bytes accumulator)
     return true;
 }
 
+struct sql_entries live_acc_list(
+    const struct live_task *task, struct bytes accumulator, size_t index)
+{
+    const struct sql_aggregates *all = &task->query->plan.aggregates;
+    size_t count = count_of(all, accumulator);
+    if (count == SIZE_MAX || index >= count)
+        return (struct sql_entries){ NULL, NULL };
+    const struct sql_aggregates stored = first_aggregates(all, count);
+    return sql_accumulator_list(&stored,
+        bytes_of(accumulator.data + LIVE_ACC_HEAD, accumulator.len - LIVE_ACC_HEAD), index);
+}
+
 int live_migrate(mr_task *t, uint16_t store, const mr_store_decl *old, mr_rows *rows)
 {
     struct live_task *task = t->self;

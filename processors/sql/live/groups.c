@@ -17,16 +17,9 @@
 static void negate(const struct sql_aggregates *aggregates, uint8_t *accumulator)
 {
     for (size_t i = 0; i < aggregates->count; i++) {
-        const struct sql_aggregate *aggregate = &aggregates->items[i];
         struct sql_cell cell;
         memcpy(&cell, accumulator + i * sizeof(cell), sizeof(cell));
-        cell.count = -cell.count;
-        if (aggregate->real && aggregate->expr->aggregate != AGGREGATE_COUNT) {
-            cell.high = -cell.high;
-            cell.low = -cell.low;
-        } else {
-            cell.sum = -cell.sum;
-        }
+        sql_cell_negate(&aggregates->items[i], &cell);
         memcpy(accumulator + i * sizeof(cell), &cell, sizeof(cell));
     }
 }
@@ -86,7 +79,7 @@ bool live_read_group(struct live_task *task, const mr_window *window, const mr_r
         task->aggregates[0] = value_int(row->num);
     else if (row->value.p && !live_acc_read(task, bytes_of(row->value.p, row->value.n)))
         return false;
-    live_values_read(task, window, key);
+    live_values_read(task, window, key, bytes_of(row->value.p, row->value.n));
     return true;
 }
 
@@ -180,6 +173,8 @@ int live_window(mr_task *t, const mr_window *window, mr_rows *rows)
     task->current = NULL;
     if (window->store == task->query->value_store)
         verdict = live_values_report(task, window, rows);
+    else if (window->store == task->query->list_store)
+        verdict = live_lists_report(task, window, rows);
     else if (plan->sink == SINK_TOP)
         verdict = live_top_report(task, window, rows);
     else if (plan->top.changes)

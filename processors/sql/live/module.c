@@ -14,7 +14,7 @@
 enum {
     QUERIES_MAX = 64,
     STORES_MAX = 16, /* limit of stores per processor */
-    INPUTS_MAX = 12, /* each input can need a store, and the query needs three more */
+    INPUTS_MAX = 12, /* each input can need a store, and the query needs four more */
 };
 
 struct sql_module {
@@ -153,6 +153,8 @@ static void add_stores(struct maker *maker)
     maker->processor->window = live_window;
     if (plan->keeps_values && plan->window) /* before the groups: the engine reports it first */
         query->value_store = add_store(maker, MR_STORE_WINDOW_MAX, "values", 0);
+    if (plan->keeps_lists && plan->window)
+        query->list_store = add_store(maker, MR_STORE_WINDOW_COUNT, "lists", 0);
     bool counts = plan->sink == SINK_GROUPS && plan->counts_rows;
     if (plan->sink == SINK_GROUPS && !counts)
         maker->processor->migrate = live_migrate;
@@ -203,7 +205,7 @@ static const mr_processor *make_processor(
     mr_processor *processor = maker.processor = sql_new(arena, sizeof(*processor));
     maker.inputs = sql_new(arena, (LIVE_PARTS_MAX + 1) * sizeof(*maker.inputs));
     maker.stores = sql_new(arena, (STORES_MAX + 1) * sizeof(*maker.stores));
-    query->group_store = query->value_store = query->state_store = NO_STORE;
+    query->group_store = query->value_store = query->list_store = query->state_store = NO_STORE;
     if (!live_plan_make(arena, statement, &query->plan, error) ||
         !live_parts_make(arena, query, error))
         return NULL;

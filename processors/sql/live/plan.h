@@ -36,6 +36,7 @@ enum live_keep {
     KEEP_NOTHING,  /* the accumulator of the group has everything */
     KEEP_DISTINCT, /* a row for each value, so that it counts only once */
     KEEP_VALUES,   /* a row for each value; the aggregate is computed from these rows */
+    KEEP_LIST,     /* the same, for a list of a stream that grows without a limit */
 };
 
 struct live_plan {
@@ -48,6 +49,7 @@ struct live_plan {
     enum live_keep *keep;             /* for each aggregate */
     const struct sql_aggregate *kept; /* the aggregates, as they are computed from values */
     bool keeps_values;                /* an aggregate has stored values */
+    bool keeps_lists;                 /* an aggregate has KEEP_LIST */
     /* Set if the rows come from tables. A change then retracts the results of the old row. The
      * accumulator ends with an extra row count, unless `counts_rows` is set. */
     bool retracts;

@@ -60,6 +60,10 @@ static void write_expr(struct out *out, const struct sql_expr *expr)
     if (expr->cast.length || expr->cast.bits || expr->cast.tries)
         out_printf(out, "%u %d %d %d", expr->cast.length, expr->cast.bits, expr->cast.pads,
             expr->cast.tries);
+    for (size_t i = 0; i < expr->order_count; i++)
+        out_printf(out, " ORDER %d%d", expr->order[i].descending, expr->order[i].nulls_first);
+    if (expr->ignore_nulls || expr->respect_nulls)
+        out_printf(out, " NULLS %d", expr->ignore_nulls);
     out_text(out, expr->distinct ? "(DISTINCT " : "(");
     write_exprs(out, expr->args, expr->arg_count);
     out_text(out, ")");
@@ -165,6 +169,8 @@ void live_shape_write(struct out *out, const struct live_query *query)
     for (size_t i = 0; i < plan->query->aggregate_count; i++) {
         out_text(out, AGGREGATES "\t");
         write_expr(out, plan->query->aggregates[i]);
+        if (plan->kept && (plan->kept[i].packed || plan->keep[i] == KEEP_LIST))
+            out_text(out, " in entries"); /* dialect 7 stores the same call in another way */
         out_text(out, "\n");
     }
     /* Forbid added aggregates here: they would retract rows that they never counted. */

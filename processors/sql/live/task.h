@@ -54,6 +54,7 @@ struct live_query {
     size_t part_count;
     int group_store;  /* the groups, or the lists of ROW_NUMBER */
     int value_store;  /* the values of windows: see values.c */
+    int list_store;   /* the entries of lists in windows: see values.c */
     int state_store;  /* see enum live_row */
     bool keeps_shown; /* the state store has ROW_SHOWN rows */
     /* Index of the stream that is joined to the first one; 0: none. A record of this stream matches
@@ -118,6 +119,9 @@ int live_check_state(struct live_task *task, bool keeps);
 const mr_row *live_next_row(struct live_task *task, mr_rows *rows, int *ret_verdict);
 /* Begin the accumulator of a row: see accumulator.c. */
 void live_acc_begin(struct live_task *task);
+/* Return the list of an aggregate in an accumulator; no entries if it is older than that. */
+struct sql_entries live_acc_list(
+    const struct live_task *task, struct bytes accumulator, size_t index);
 /* Compute the values of the aggregates. Returns false if the accumulator is damaged. */
 bool live_acc_read(struct live_task *task, struct bytes accumulator);
 /* Handle a record that can't be read or computed, as on_error says. Returns the MR_* verdict. */
@@ -154,9 +158,11 @@ int live_group_add(struct live_task *task);
  * accordingly. See values.c. */
 void live_values_add(struct live_task *task);
 /* Compute the aggregates that depend on the group's stored values. */
-void live_values_read(struct live_task *task, const mr_window *window, struct bytes group);
+void live_values_read(
+    struct live_task *task, const mr_window *window, struct bytes group, struct bytes accumulator);
 /* Process new values of a window. */
 int live_values_report(struct live_task *task, const mr_window *window, mr_rows *rows);
+int live_lists_report(struct live_task *task, const mr_window *window, mr_rows *rows);
 /* Process a record that changes a table. See changes.c. */
 int live_change(struct live_task *task, const mr_rec *r, size_t part);
 /* Buffer the result row until it is known whether it has changed. */

@@ -13,6 +13,11 @@
  * cells in the rows ROW_DISTINCT, whose keys are the start of the window and the first parts of the
  * value's key. As the engine can report a value again, the rows ROW_SEEN say which ones were added.
  * Sessions have no such rows: their accumulators contain lists.
+ *
+ * The engine copies an accumulator for each row. So the entries of COLLECT_LIST, MEDIAN and the
+ * like are rows ROW_VALUE, too, except those that are too long for a key. With windows, the engine
+ * counts them in the store `lists`, and those that it reports are copied to rows ROW_VALUE whose
+ * keys begin with the start of the window.
  */
 #include <xxhash.h>
 
@@ -21,7 +26,8 @@
 #include "processors/sql/rows/writer.h"
 
 enum {
-    HASHED_MIN = 64, /* a longer value of a DISTINCT aggregate is stored as its hash */
+    HASHED_MIN = 64,  /* a longer value of a DISTINCT aggregate is stored as its hash */
+    ENTRY_MAX = 4096, /* a longer entry of KEEP_LIST stays in the accumulator */
     CELL_SIZE = sizeof(struct sql_cell),
     PREFIX_SIZE = 4 + 4, /* the length and the index in a row's key */
 };
@@ -55,13 +61,49 @@ static struct sql_expr *count_rows(struct arena *arena)
 
 static enum live_keep keep_of(const struct live_plan *plan, const struct sql_aggregate *aggregate)
 {
-    const struct sql_expr *expr = aggregate->expr;
-    enum sql_aggregate_kind kind = (enum sql_aggregate_kind)expr->aggregate;
-    if (kind == AGGREGATE_COUNT || kind == AGGREGATE_SUM || kind == AGGREGATE_AVG)
-        return expr->distinct && (!plan->window || plan->window->window.kind != WINDOW_SESSION)
-                   ? KEEP_DISTINCT
-                   : KEEP_NOTHING;
-    return plan->retracts ? KEEP_VALUES : KEEP_NOTHING;
+    bool session = plan->window && plan->window->window.kind == WINDOW_SESSION;
+    bool grows = aggregate->list == LIST_ALL || aggregate->list == LIST_DISTINCT ||
+                 aggregate->list == LIST_COUNTED;
+    if (aggregate->expr->aggregate <= AGGREGATE_AVG)
+        return aggregate->expr->distinct && !session ? KEEP_DISTINCT : KEEP_NOTHING;
+    if (plan->retracts)
+        return KEEP_VALUES;
+    return grows && !session && !plan->query->dialect_7 ? KEEP_LIST : KEEP_NOTHING;
+}
+
+/* Return whether the rows can come from the records of several topics, whose offsets are
+ * unrelated. */
+static bool joins_streams(const struct sql_query *query)
+{
+    for (const struct sql_from *from = query->from->next; from; from = from->next) {
+        if (from->relation && from->relation->kind != RELATION_TABLE)
+            return true;
+    }
+    return false;
+}
+
+/* Split an aggregate into what the accumulator has, and what is computed from rows (`kept`). */
+static enum live_keep split(struct arena *arena, const struct live_plan *plan,
+    struct sql_aggregate *aggregate, struct sql_aggregate *kept)
+{
+    enum live_keep keep = keep_of(plan, aggregate);
+    if (plan->retracts)
+        aggregate->position = POSITION_NONE;
+    else if (aggregate->position && joins_streams(plan->query))
+        aggregate->position = POSITION_TIME;
+    aggregate->counts_infinities = plan->retracts && !plan->query->dialect_7;
+    *kept = *aggregate;
+    if (keep == KEEP_VALUES && kept->list == LIST_NONE) {
+        kept->list = kept->expr->aggregate == AGGREGATE_MIN ? LIST_LEAST : LIST_GREATEST;
+        kept->limit = 1;
+    }
+    if (keep == KEEP_VALUES)
+        aggregate->expr = count_of(arena, aggregate->expr);
+    if (keep == KEEP_LIST)
+        aggregate->entry_min = ENTRY_MAX + 1;
+    else if (keep)
+        aggregate->list = LIST_NONE;
+    return keep;
 }
 
 bool live_values_plan(struct arena *arena, struct live_plan *plan, struct sql_error *error)
@@ -84,20 +126,14 @@ bool live_values_plan(struct arena *arena, struct live_plan *plan, struct sql_er
     plan->kept = kept.items;
     for (size_t i = 0; i < kept.count; i++) {
         struct sql_aggregate *aggregate = &plan->aggregates.items[i];
-        enum sql_aggregate_kind kind = (enum sql_aggregate_kind)aggregate->expr->aggregate;
-        plan->keep[i] = keep_of(plan, aggregate);
-        if (plan->retracts && (kind == AGGREGATE_FIRST || kind == AGGREGATE_LAST)) {
+        if (plan->retracts && sql_needs_records(aggregate)) {
             sql_fail(error, aggregate->expr->place.at, aggregate->expr->place.end,
                 "the rows of a table have no order: use MIN or MAX");
             return false;
         }
-        if (plan->keep[i] == KEEP_VALUES)
-            aggregate->expr = count_of(arena, aggregate->expr);
-        if (plan->keep[i] == KEEP_VALUES && kept.items[i].list == LIST_NONE)
-            kept.items[i].list = kind == AGGREGATE_MIN ? LIST_LEAST : LIST_GREATEST;
-        if (plan->keep[i])
-            aggregate->list = LIST_NONE;
+        plan->keep[i] = split(arena, plan, aggregate, &kept.items[i]);
         plan->keeps_values |= plan->keep[i] != KEEP_NOTHING;
+        plan->keeps_lists |= plan->keep[i] == KEEP_LIST;
         plan->aggregates.has_lists |= aggregate->list != LIST_NONE;
     }
     return true;
@@ -121,6 +157,8 @@ static bool write_value(struct live_task *task, size_t index, struct out *key)
     size_t from = key->len;
     if (!sql_list_entry(aggregate, &task->frame, task->record, key))
         return false;
+    if (plan->keep[index] == KEEP_LIST)
+        return key->len - from <= ENTRY_MAX;
     for (size_t i = from; aggregate->list == LIST_GREATEST && i < key->len; i++)
         key->data[i] = (uint8_t)~key->data[i]; /* so that a scan finds the greatest one first */
     if (plan->keep[index] == KEEP_DISTINCT && key->len - from > HASHED_MIN) {
@@ -133,12 +171,12 @@ static bool write_value(struct live_task *task, size_t index, struct out *key)
 }
 
 /* Add or remove a value. Returns whether its count has risen from 0 or fallen to 0. */
-static bool count_value(struct live_task *task, const struct out *key)
+static bool count_value(struct live_task *task, const struct out *key, bool unique)
 {
     mr_buf before = live_row_get(task, key);
     uint64_t count = before.n == 8 ? be_get64(before.p) : 0;
     uint8_t value[8];
-    if (!task->query->plan.retracts && count)
+    if (!task->query->plan.retracts && unique && count)
         return false; /* streams never retract, so presence is enough */
     count = task->removes ? count - 1 : count + 1;
     be_put64(value, count);
@@ -159,9 +197,11 @@ void live_values_add(struct live_task *task)
         write_prefix(&key, bytes_of(task->key.data, task->key.len), i);
         if (!write_value(task, i, &key))
             continue;
-        if (plan->window)
+        if (plan->window && plan->keep[i] == KEEP_LIST)
+            (void)mr_win_add(task->task, (uint16_t)task->query->list_store, live_buf(&key), 1);
+        else if (plan->window)
             (void)mr_win_add(task->task, (uint16_t)task->query->value_store, live_buf(&key), 0);
-        else if (!count_value(task, &key) && plan->keep[i] == KEEP_DISTINCT)
+        else if (!count_value(task, &key, plan->kept[i].unique) && plan->keep[i] == KEEP_DISTINCT)
             memset(task->accumulator.data + LIVE_ACC_HEAD + i * CELL_SIZE, 0, CELL_SIZE);
     }
     out_done(&key);
@@ -169,37 +209,69 @@ void live_values_add(struct live_task *task)
 
 /* ---- results --------------------------------------------------------------------------------- */
 
-/* Compute an aggregate from the values of the group. */
-static struct sql_value value_of_rows(struct live_task *task, struct bytes group, size_t index)
+/* Begin the key of a row ROW_VALUE. */
+static void begin_value_key(const struct live_task *task, const mr_window *window, struct out *key)
+{
+    live_row_key(key, ROW_VALUE);
+    if (task->query->plan.window)
+        be_put64(out_add(key, 8), (uint64_t)window->start);
+}
+
+/* Append the entries of the rows that begin with `prefix`, as far as the aggregate needs them. */
+static void read_entries(struct live_task *task, const struct sql_aggregate *aggregate,
+    const struct out *prefix, struct out *list)
+{
+    struct out end = { 0 };
+    size_t left = aggregate->limit;
+    live_row_end(&end, prefix);
+    mr_iter *rows = live_row_scan(task, prefix, &end);
+    for (mr_row row; left && task->task->h->next(task->task, rows, &row);) {
+        struct bytes entry = bytes_of(row.key.p + prefix->len, row.key.n - prefix->len);
+        bool counted = aggregate->list == LIST_COUNTED;
+        uint64_t count = be_get64(row.value.p), times = aggregate->unique || counted ? 1 : count;
+        for (; times && left; times--, left--) {
+            size_t at = list->len + 4;
+            sql_put_entry(list, entry);
+            for (; aggregate->list == LIST_GREATEST && at < list->len; at++)
+                list->data[at] = (uint8_t)~list->data[at];
+        }
+        if (counted)
+            be_put64(list->data + list->len - 8, count);
+    }
+    task->task->h->close(task->task, rows);
+    out_done(&end);
+}
+
+/* Delete the rows of these entries. */
+static void delete_entries(struct live_task *task, struct out *prefix, struct sql_entries entries)
+{
+    size_t len = prefix->len;
+    for (struct bytes entry; sql_next_entry(&entries, &entry); prefix->len = len) {
+        out_bytes(prefix, entry.data, entry.len);
+        live_row_put(task, prefix, mr_bytes(NULL, 0));
+    }
+}
+
+/* Compute an aggregate from the rows of the group, and from the entries in its accumulator. */
+static struct sql_value value_of_rows(struct live_task *task, const mr_window *window,
+    struct bytes group, size_t index, struct sql_entries long_entries)
 {
     const struct sql_aggregate *aggregate = &task->query->plan.kept[index];
     const struct sql_cell none = { 0 };
-    struct out from = { 0 }, to = { 0 }, list = { 0 };
-    bool greatest = aggregate->list == LIST_GREATEST;
-    size_t limit = greatest || aggregate->list == LIST_LEAST ? aggregate->limit : SIZE_MAX;
-    live_row_key(&from, ROW_VALUE);
-    live_row_key(&to, ROW_VALUE);
-    write_prefix(&from, group, index);
-    write_prefix(&to, group, index + 1);
-    mr_iter *rows = live_row_scan(task, &from, &to);
-    for (mr_row row; limit && task->task->h->next(task->task, rows, &row);) {
-        struct bytes value = bytes_of(row.key.p + from.len, row.key.n - from.len);
-        uint64_t times = aggregate->list == LIST_DISTINCT ? 1 : be_get64(row.value.p);
-        for (; times && limit; times--, limit--) {
-            size_t at = list.len + 4;
-            sql_put_entry(&list, value);
-            for (; greatest && at < list.len; at++)
-                list.data[at] = (uint8_t)~list.data[at];
-        }
-    }
-    task->task->h->close(task->task, rows);
-    uint8_t *copy = sql_scratch_alloc(&task->frame.scratch, list.len + 1);
-    if (list.len)
-        memcpy(copy, list.data, list.len);
-    const struct sql_entries entries = { copy, copy + list.len };
-    out_done(&from);
-    out_done(&to);
+    struct out prefix = { 0 }, list = { 0 }, all = { 0 };
+    begin_value_key(task, window, &prefix);
+    write_prefix(&prefix, group, index);
+    read_entries(task, aggregate, &prefix, &list);
+    if (task->query->plan.window && window->flags & MR_WIN_FINAL)
+        delete_entries(task, &prefix, sql_entries_in(&list));
+    sql_lists_merge(aggregate, sql_entries_in(&list), long_entries, &all);
+    uint8_t *copy = sql_scratch_alloc(&task->frame.scratch, all.len + 1);
+    if (all.len)
+        memcpy(copy, all.data, all.len);
+    const struct sql_entries entries = { copy, copy + all.len };
+    out_done(&prefix);
     out_done(&list);
+    out_done(&all);
     return sql_aggregate_value(aggregate, &none, entries, &task->frame);
 }
 
@@ -229,12 +301,17 @@ static struct sql_value value_of_window(
         &task->query->plan.aggregates.items[index], &cell, none, &task->frame);
 }
 
-void live_values_read(struct live_task *task, const mr_window *window, struct bytes group)
+void live_values_read(
+    struct live_task *task, const mr_window *window, struct bytes group, struct bytes accumulator)
 {
     const struct live_plan *plan = &task->query->plan;
+    const struct sql_entries none = { NULL, NULL };
     for (size_t i = 0; i < plan->aggregates.count && plan->keeps_values; i++) {
         if (plan->keep[i] == KEEP_VALUES)
-            task->aggregates[i] = value_of_rows(task, group, i);
+            task->aggregates[i] = value_of_rows(task, window, group, i, none);
+        else if (plan->keep[i] == KEEP_LIST)
+            task->aggregates[i] =
+                value_of_rows(task, window, group, i, live_acc_list(task, accumulator, i));
         else if (plan->keep[i] == KEEP_DISTINCT && plan->window)
             task->aggregates[i] = value_of_window(task, window, group, i);
     }
@@ -295,5 +372,20 @@ int live_values_report(struct live_task *task, const mr_window *window, mr_rows 
         if (is_new(task, window, row->key) && !add_value(task, window, row->key))
             verdict = task->task->h->fail(task->task, MR_FATAL, "a row of the state is damaged");
     }
+    return verdict;
+}
+
+int live_lists_report(struct live_task *task, const mr_window *window, mr_rows *rows)
+{
+    struct out key = { 0 };
+    int verdict = MR_OK;
+    for (const mr_row *row; (row = live_next_row(task, rows, &verdict));) {
+        uint8_t count[8];
+        be_put64(count, (uint64_t)row->num);
+        begin_value_key(task, window, &key);
+        out_bytes(&key, row->key.p, row->key.n);
+        live_row_put(task, &key, mr_bytes(count, sizeof(count)));
+    }
+    out_done(&key);
     return verdict;
 }

@@ -12,8 +12,101 @@
 
 #include "processors/sql/language/decimal.h"
 #include "processors/sql/language/parse.h"
-#include "processors/sql/rows/writer.h"
-#include "protocol/formats/json/json.h"
+#include "processors/sql/language/relation.h"
+
+/* ---- planning -------------------------------------------------------------------------------- */
+
+static int flags_of(const struct sql_expr *expr)
+{
+    return expr->function ? expr->function->variant : 0;
+}
+
+/* Return the constant argument that has this letter in the signature, or NULL. */
+static const struct sql_value *constant_of(const struct sql_expr *expr, char letter)
+{
+    const char *found = expr->function ? strchr(expr->function->signature, letter) : NULL;
+    return found ? &expr->args[found - expr->function->signature]->constant : NULL;
+}
+
+static enum sql_list_kind list_of(const struct sql_expr *expr, bool distinct)
+{
+    enum sql_aggregate_kind kind = (enum sql_aggregate_kind)expr->aggregate;
+    struct sql_type type = expr->args[0]->type;
+    bool text = type.kind == SQL_VARCHAR || type.kind == SQL_BYTES || sql_is_nested(type) ||
+                sql_is_wide(type);
+    if (kind == AGGREGATE_FIRST || (kind == AGGREGATE_MIN && text))
+        return LIST_LEAST;
+    if (kind == AGGREGATE_LAST || kind == AGGREGATE_TOPK || (kind == AGGREGATE_MAX && text))
+        return LIST_GREATEST;
+    if (distinct && kind != AGGREGATE_MIN && kind != AGGREGATE_MAX)
+        return LIST_DISTINCT;
+    if (kind <= AGGREGATE_MAX)
+        return LIST_NONE;
+    if (kind <= AGGREGATE_STRING_AGG)
+        return LIST_ALL;
+    return kind < AGGREGATE_VAR_SAMP ? LIST_COUNTED : LIST_MOMENTS;
+}
+
+bool sql_needs_records(const struct sql_aggregate *aggregate)
+{
+    enum sql_aggregate_kind kind = (enum sql_aggregate_kind)aggregate->expr->aggregate;
+    return (kind == AGGREGATE_FIRST || kind == AGGREGATE_LAST) && !aggregate->order_count &&
+           !(flags_of(aggregate->expr) & AGGREGATE_ANY_ROW);
+}
+
+/* Describe how COLLECT_LIST, FIRST and the like order their rows. */
+static void describe_order(struct arena *arena, struct sql_aggregate *item, bool of_table)
+{
+    const struct sql_expr *expr = item->expr;
+    const struct sql_value *ignores = constant_of(expr, 'B');
+    int flags = flags_of(expr);
+    item->keeps_nulls =
+        ignores ? !ignores->i : flags & AGGREGATE_KEEPS_NULLS || expr->respect_nulls;
+    item->keeps_nulls &= !expr->ignore_nulls;
+    item->empty_is_null = flags & AGGREGATE_KEEPS_NULLS;
+    item->needs_key = flags & (AGGREGATE_BY_LEAST | AGGREGATE_BY_GREATEST);
+    item->order_count = item->needs_key ? 1 : expr->order_count;
+    item->order = sql_new(arena, (item->order_count + 1) * sizeof(*item->order));
+    for (size_t i = 0; i < expr->order_count; i++) {
+        item->order[i] = expr->order[i];
+        item->order[i].expr = expr->args[expr->arg_count - expr->order_count + i];
+    }
+    if (item->needs_key)
+        item->order[0] = (struct sql_order){ .expr = expr->args[1],
+            .descending = flags & AGGREGATE_BY_GREATEST };
+    /* The rows of a table have no order that a continuous query could follow. */
+    if (item->list != LIST_DISTINCT && (!of_table || sql_needs_records(item)))
+        item->position = flags & AGGREGATE_BY_OFFSET && !item->order_count && !expr->over
+                             ? POSITION_OFFSET
+                             : POSITION_TIME;
+    item->packed = item->position || item->order_count || item->keeps_nulls;
+}
+
+static struct sql_aggregate describe(
+    struct arena *arena, const struct sql_expr *expr, const struct sql_query *query)
+{
+    enum sql_aggregate_kind kind = (enum sql_aggregate_kind)expr->aggregate;
+    const struct sql_value *limit = constant_of(expr, 'K');
+    bool distinct = expr->distinct || flags_of(expr) & AGGREGATE_DISTINCT;
+    struct sql_aggregate item = { .expr = expr,
+        .list = list_of(expr, distinct),
+        .limit = SIZE_MAX,
+        .real = expr->args[0]->type.kind == SQL_DOUBLE,
+        .pairs = kind >= AGGREGATE_COVAR_SAMP,
+        .unique = distinct,
+        .is_array = limit || kind == AGGREGATE_COLLECT_LIST };
+    if (item.list == LIST_LEAST || item.list == LIST_GREATEST)
+        item.limit = limit ? (size_t)limit->i : 1;
+    if (kind < AGGREGATE_COLLECT_LIST || kind > AGGREGATE_LAST)
+        return item;
+    bool plain = expr->arg_count == 1 && kind != AGGREGATE_STRING_AGG && !expr->respect_nulls;
+    const struct sql_relation *first = query->from ? query->from->relation : NULL;
+    if (!query->dialect_7 || !plain)
+        describe_order(arena, &item, first && first->kind == RELATION_TABLE);
+    else if (kind >= AGGREGATE_FIRST)
+        item.position = POSITION_TIME;
+    return item;
+}
 
 struct sql_aggregates sql_aggregates_of(struct arena *arena, const struct sql_query *query)
 {
@@ -21,28 +114,10 @@ struct sql_aggregates sql_aggregates_of(struct arena *arena, const struct sql_qu
     aggregates.items = sql_new(arena, (query->aggregate_count + 1) * sizeof(*aggregates.items));
     for (size_t i = 0; i < query->aggregate_count; i++) {
         const struct sql_expr *expr = query->aggregates[i];
-        struct sql_aggregate *item = &aggregates.items[i];
-        enum sql_aggregate_kind kind = (enum sql_aggregate_kind)expr->aggregate;
-        bool text = expr->args[0]->type.kind == SQL_VARCHAR ||
-                    expr->args[0]->type.kind == SQL_BYTES || sql_is_nested(expr->args[0]->type) ||
-                    sql_is_wide(expr->args[0]->type);
-        *item = (struct sql_aggregate){ .expr = expr, .limit = 1 };
-        item->real = expr->args[0]->type.kind == SQL_DOUBLE;
-        if (kind == AGGREGATE_TOPK)
-            item->limit = (size_t)expr->args[1]->constant.i;
-        item->list = kind == AGGREGATE_TOPK || kind == AGGREGATE_LAST ? LIST_GREATEST
-                     : kind == AGGREGATE_FIRST                        ? LIST_LEAST
-                     : kind == AGGREGATE_COLLECT_SET                  ? LIST_DISTINCT
-                     : kind == AGGREGATE_COLLECT_LIST                 ? LIST_ALL
-                     : kind == AGGREGATE_MIN ? (text ? LIST_LEAST : LIST_NONE)
-                     : kind == AGGREGATE_MAX ? (text ? LIST_GREATEST : LIST_NONE)
-                                             : LIST_NONE;
-        if (expr->distinct &&
-            (item->list == LIST_ALL ||
-                (item->list == LIST_NONE && kind != AGGREGATE_MIN && kind != AGGREGATE_MAX)))
-            item->list = LIST_DISTINCT;
-        aggregates.has_lists |= item->list != LIST_NONE ||
-                                (sql_is_wide(expr->args[0]->type) && kind != AGGREGATE_COUNT);
+        aggregates.items[i] = describe(arena, expr, query);
+        aggregates.has_lists |=
+            aggregates.items[i].list != LIST_NONE ||
+            (sql_is_wide(expr->args[0]->type) && expr->aggregate != AGGREGATE_COUNT);
     }
     return aggregates;
 }
@@ -67,40 +142,46 @@ static void add_real(struct sql_cell *cell, double high, double low)
 static void add_wide(struct sql_cell *cell, sql_wide number)
 {
     if (__builtin_add_overflow(cell->sum, number, &cell->sum))
-        cell->wraps += number < 0 ? -1 : 1;
+        cell->excess += number < 0 ? -1 : 1;
+}
+
+static void add_to_sum(
+    const struct sql_aggregate *aggregate, struct sql_cell *cell, struct sql_value value)
+{
+    if (value.tag == VALUE_INT)
+        cell->sum += value.i;
+    else if (!aggregate->real)
+        add_wide(cell, sql_decimal_get(value));
+    else if (aggregate->counts_infinities && !isfinite(value.d))
+        cell->excess += (value.d < 0 ? 0 : 1) + (value.d > 0 ? 0 : SQL_MINUS_INFINITY);
+    else
+        add_real(cell, value.d, 0);
 }
 
 void sql_cell_add(
     const struct sql_aggregate *aggregate, struct sql_cell *cell, struct sql_value value)
 {
+    enum sql_aggregate_kind kind = (enum sql_aggregate_kind)aggregate->expr->aggregate;
     bool first = !cell->count++;
-    switch ((enum sql_aggregate_kind)aggregate->expr->aggregate) {
-    case AGGREGATE_SUM:
-    case AGGREGATE_AVG:
-        if (aggregate->real)
-            add_real(cell, value.d, 0);
-        else if (value.tag == VALUE_INT)
-            cell->sum += value.i;
-        else
-            add_wide(cell, sql_decimal_get(value));
-        break;
-    case AGGREGATE_MIN:
-    case AGGREGATE_MAX: {
+    if (kind == AGGREGATE_SUM || kind == AGGREGATE_AVG) {
+        add_to_sum(aggregate, cell, value);
+    } else if (kind == AGGREGATE_MIN || kind == AGGREGATE_MAX) {
         struct sql_value best = aggregate->real ? value_double(cell->d) : value_int(cell->i);
         int order = first ? 0 : value_compare(value, best);
-        bool better = aggregate->expr->aggregate == AGGREGATE_MIN ? order < 0 : order > 0;
-        if (first || better)
+        if (first || (kind == AGGREGATE_MIN ? order < 0 : order > 0))
             cell->i = value.i; /* also copies the bits of a DOUBLE */
-        break;
     }
-    case AGGREGATE_NONE:
-    case AGGREGATE_COUNT:
-    case AGGREGATE_TOPK:
-    case AGGREGATE_COLLECT_LIST:
-    case AGGREGATE_COLLECT_SET:
-    case AGGREGATE_FIRST:
-    case AGGREGATE_LAST:
-    default: break;
+}
+
+void sql_cell_negate(const struct sql_aggregate *aggregate, struct sql_cell *cell)
+{
+    cell->count = -cell->count;
+    cell->excess = -cell->excess;
+    if (aggregate->real && aggregate->expr->aggregate != AGGREGATE_COUNT) {
+        cell->high = -cell->high;
+        cell->low = -cell->low;
+    } else {
+        cell->sum = -cell->sum;
     }
 }
 
@@ -110,6 +191,7 @@ static void add_to_cells(
 {
     for (size_t i = 0; i < aggregates->count; i++) {
         const struct sql_aggregate *aggregate = &aggregates->items[i];
+        cells[i].count = aggregate->entry_min != 0; /* so that each row changes the accumulator */
         if (aggregate->list != LIST_NONE)
             continue;
         struct sql_value value = sql_aggregate_argument(aggregate, frame);
@@ -124,7 +206,7 @@ void sql_cells_merge(
     for (size_t i = 0; i < aggregates->count; i++) {
         const struct sql_aggregate *aggregate = &aggregates->items[i];
         enum sql_aggregate_kind kind = (enum sql_aggregate_kind)aggregate->expr->aggregate;
-        if (aggregate->list != LIST_NONE || !from[i].count)
+        if (!from[i].count)
             continue;
         if (kind == AGGREGATE_MIN || kind == AGGREGATE_MAX) {
             int64_t count = to[i].count + from[i].count;
@@ -138,68 +220,7 @@ void sql_cells_merge(
             add_real(&to[i], from[i].high, from[i].low);
         else if (kind != AGGREGATE_COUNT)
             add_wide(&to[i], from[i].sum);
-        to[i].wraps += from[i].wraps;
-    }
-}
-
-/* ---- lists ----------------------------------------------------------------------------------- */
-
-bool sql_list_entry(const struct sql_aggregate *aggregate, struct sql_frame *frame,
-    const struct sql_value record[3], struct out *entry)
-{
-    return sql_value_entry(aggregate, sql_aggregate_argument(aggregate, frame), record, entry);
-}
-
-bool sql_value_entry(const struct sql_aggregate *aggregate, struct sql_value value,
-    const struct sql_value record[3], struct out *entry)
-{
-    enum sql_aggregate_kind kind = (enum sql_aggregate_kind)aggregate->expr->aggregate;
-    if (value.tag == VALUE_NULL)
-        return false;
-    if (kind == AGGREGATE_FIRST || kind == AGGREGATE_LAST)
-        sql_write_sortable(entry, record, 3);
-    sql_write_sortable(entry, &value, 1);
-    return true;
-}
-
-void sql_put_entry(struct out *out, struct bytes entry)
-{
-    le_put32(out_add(out, 4), (uint32_t)entry.len);
-    out_bytes(out, entry.data, entry.len);
-}
-
-bool sql_next_entry(struct sql_entries *entries, struct bytes *ret)
-{
-    if (entries->end - entries->at < 4 ||
-        le_get32(entries->at) > (size_t)(entries->end - entries->at) - 4)
-        return false;
-    *ret = bytes_of(entries->at + 4, le_get32(entries->at));
-    entries->at += 4 + ret->len;
-    return true;
-}
-
-/* Append the entries of two ordered lists in their order. */
-static void merge_lists(const struct sql_aggregate *aggregate, struct sql_entries a,
-    struct sql_entries b, struct out *to)
-{
-    struct bytes x, y, last = { NULL, 0 };
-    bool has_x = sql_next_entry(&a, &x), has_y = sql_next_entry(&b, &y);
-    bool greatest = aggregate->list == LIST_GREATEST;
-    size_t count = 0,
-           limit = greatest || aggregate->list == LIST_LEAST ? aggregate->limit : SIZE_MAX;
-    while ((has_x || has_y) && count < limit) {
-        int order = !has_x ? 1 : !has_y ? -1 : bytes_compare(x, y);
-        order = greatest && has_x && has_y ? -order : order;
-        struct bytes *next = order <= 0 ? &x : &y;
-        if (aggregate->list != LIST_DISTINCT || !last.data || !bytes_equal(*next, last)) {
-            sql_put_entry(to, *next);
-            count++;
-        }
-        last = *next;
-        if (next == &x)
-            has_x = sql_next_entry(&a, &x);
-        else
-            has_y = sql_next_entry(&b, &y);
+        to[i].excess += from[i].excess;
     }
 }
 
@@ -227,11 +248,12 @@ void sql_accumulate(const struct sql_aggregates *aggregates, struct sql_frame *f
             continue;
         size_t at = accumulator->len;
         memset(out_add(accumulator, 8), 0, 8);
-        if (sql_list_entry(&aggregates->items[i], frame, record, accumulator)) {
+        if (sql_list_entry(&aggregates->items[i], frame, record, accumulator) &&
+            accumulator->len - at - 8 >= aggregates->items[i].entry_min) {
             le_put32(accumulator->data + at, (uint32_t)(accumulator->len - at - 4));
             le_put32(accumulator->data + at + 4, (uint32_t)(accumulator->len - at - 8));
         } else {
-            accumulator->len -= 4;
+            accumulator->len = at + 4;
         }
     }
     pad(accumulator, from);
@@ -278,7 +300,7 @@ size_t sql_accumulators_merge(
             continue;
         size_t at = merged.len;
         (void)out_add(&merged, 4);
-        merge_lists(&aggregates->items[i], next_list(&a), next_list(&b), &merged);
+        sql_lists_merge(&aggregates->items[i], next_list(&a), next_list(&b), &merged);
         le_put32(merged.data + at, (uint32_t)(merged.len - at - 4));
     }
     if (!merged.data)
@@ -290,76 +312,15 @@ size_t sql_accumulators_merge(
     return len;
 }
 
-/* ---- values ---------------------------------------------------------------------------------- */
-
-static struct sql_value sum_value(
-    const struct sql_aggregate *aggregate, const struct sql_cell *cell, struct sql_frame *frame)
+struct sql_entries sql_accumulator_list(
+    const struct sql_aggregates *aggregates, struct bytes accumulator, size_t index)
 {
-    if (aggregate->expr->aggregate == AGGREGATE_AVG)
-        return value_double((cell->high + cell->low) / (double)cell->count);
-    if (aggregate->real)
-        return value_double(cell->high + cell->low);
-    struct sql_type type = aggregate->expr->type;
-    if (sql_is_wide(type) && !cell->wraps && sql_decimal_fits(cell->sum, type.precision))
-        return sql_decimal_value(&frame->scratch, cell->sum, type);
-    if (sql_is_wide(type) || cell->sum > INT64_MAX || cell->sum < INT64_MIN)
-        return sql_row_fails(frame, "SUM is too large for its type");
-    return value_int((int64_t)cell->sum);
-}
-
-static struct sql_value cell_value(
-    const struct sql_aggregate *aggregate, const struct sql_cell *cell, struct sql_frame *frame)
-{
-    enum sql_aggregate_kind kind = (enum sql_aggregate_kind)aggregate->expr->aggregate;
-    if (kind == AGGREGATE_COUNT)
-        return value_int(cell->count);
-    if (!cell->count)
-        return value_null();
-    if (kind == AGGREGATE_MIN || kind == AGGREGATE_MAX)
-        return aggregate->real ? value_double(cell->d) : value_int(cell->i);
-    return sum_value(aggregate, cell, frame);
-}
-
-/* Read the value of an entry. */
-static bool entry_value(const struct sql_aggregate *aggregate, struct bytes entry,
-    struct sql_frame *frame, struct sql_value *ret)
-{
-    enum sql_aggregate_kind kind = (enum sql_aggregate_kind)aggregate->expr->aggregate;
-    struct sql_value values[4];
-    size_t count = kind == AGGREGATE_FIRST || kind == AGGREGATE_LAST ? 4 : 1;
-    bool valid = sql_read_sortable(entry, &frame->scratch, values, count);
-    *ret = values[count - 1];
-    return valid;
-}
-
-struct sql_value sql_aggregate_value(const struct sql_aggregate *aggregate,
-    const struct sql_cell *cell, struct sql_entries list, struct sql_frame *frame)
-{
-    enum sql_aggregate_kind kind = (enum sql_aggregate_kind)aggregate->expr->aggregate;
-    struct sql_cell distinct = { 0 };
-    struct sql_value value = value_null();
-    struct bytes entry;
-    struct out json = { 0 };
-    if (aggregate->list == LIST_NONE)
-        return cell_value(aggregate, cell, frame);
-    bool is_array =
-        kind == AGGREGATE_TOPK || kind == AGGREGATE_COLLECT_LIST || kind == AGGREGATE_COLLECT_SET;
-    bool numbers = aggregate->list == LIST_DISTINCT && !is_array;
-    out_text(&json, "[");
-    while (sql_next_entry(&list, &entry) && entry_value(aggregate, entry, frame, &value)) {
-        if (numbers)
-            sql_cell_add(aggregate, &distinct, value);
-        if (is_array) {
-            if (json.len > 1)
-                out_text(&json, ",");
-            sql_json_write(&json, value, aggregate->expr->args[0]->type);
-        }
+    struct sql_entries lists = lists_of(aggregates, accumulator);
+    for (size_t i = 0; i < index; i++) {
+        if (aggregates->items[i].list != LIST_NONE)
+            (void)next_list(&lists);
     }
-    out_text(&json, "]");
-    if (is_array)
-        value = sql_text_result(frame, bytes_of(json.data, json.len));
-    out_done(&json);
-    return numbers ? cell_value(aggregate, &distinct, frame) : value;
+    return next_list(&lists);
 }
 
 void sql_accumulator_values(const struct sql_aggregates *aggregates, struct bytes accumulator,

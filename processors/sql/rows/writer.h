@@ -10,6 +10,7 @@ enum { SQL_KEY_COLUMNS_MAX = 64 };
  * all topics with the same key format. Returns false if the only column is NULL. */
 bool sql_write_key(struct out *out, const struct sql_column *columns,
     const struct sql_value *values, size_t count, bool json);
+enum { SQL_NUMBER_SIZE = 9 }; /* of a sortable VALUE_INT or VALUE_DOUBLE */
 /* Append values so that their bytes sort in the order of the values, with NULL last. Two rows are
  * equal if their bytes are equal. */
 void sql_write_sortable(struct out *out, const struct sql_value *values, size_t count);
