@@ -1,5 +1,6 @@
 # SQL: see README.md.
 sqlite_dep = dependency('sqlite3')
+crypto_dep = dependency('libcrypto', version: '>=3.0')
 subdir('functions')
 sql_lib = static_library('sql',
   'adhoc/csv.c',
@@ -44,6 +45,7 @@ sql_lib = static_library('sql',
   'language/nested_convert.c',
   'language/parse.c',
   'language/parse_expr.c',
+  'language/parse_forms.c',
   'language/parse_from.c',
   'language/parse_over.c',
   'language/parse_number.c',
@@ -91,6 +93,6 @@ sql_lib = static_library('sql',
   'session/replace.c',
   'time/interval.c',
   include_directories: root_include, c_args: coverage_args,
-  dependencies: [protocol_dep, remote_dep, xxhash_dep, pcre2_dep, sqlite_dep, math_dep])
+  dependencies: [protocol_dep, remote_dep, xxhash_dep, pcre2_dep, sqlite_dep, crypto_dep, math_dep])
 sql_dep = declare_dependency(link_with: sql_lib, include_directories: root_include,
-  dependencies: [protocol_dep, remote_dep, xxhash_dep, pcre2_dep, sqlite_dep, math_dep])
+  dependencies: [protocol_dep, remote_dep, xxhash_dep, pcre2_dep, sqlite_dep, crypto_dep, math_dep])

@@ -16,8 +16,17 @@
     if (name.tag == VALUE_NULL)                                                                    \
     return name
 
+/* The same for a nested value: the variable is a struct sql_builder with its parts. */
+#define SQL_PARTS_ARG(name, i)                                                                     \
+    struct sql_builder name;                                                                       \
+    SQL_ARG(name##_value, i);                                                                      \
+    if (!sql_parts_of(frame, name##_value, expr->args[i]->type, &(name)))                          \
+    return value_null()
+
 /* Each table ends with a NULL name. */
 extern const struct sql_function sql_operators[], sql_number_functions[], sql_math_functions[],
-    sql_text_functions[], sql_time_functions[], sql_json_functions[], sql_regexp_functions[];
+    sql_text_functions[], sql_time_functions[], sql_json_functions[], sql_regexp_functions[],
+    sql_search_functions[], sql_bytes_functions[], sql_url_functions[], sql_array_functions[],
+    sql_map_functions[];
 
 #endif

@@ -1,4 +1,18 @@
-sql_function_files = files('aggregates.c',
-  'calendar.c', 'functions.c', 'functions_json.c', 'functions_math.c',
+sql_function_files = files(
+  'aggregates.c',
+  'calendar.c',
+  'characters.c',
+  'functions.c',
+  'functions_array.c',
+  'functions_bytes.c',
+  'functions_json.c',
+  'functions_map.c',
+  'functions_math.c',
   'functions_number.c',
-  'functions_regexp.c', 'functions_text.c', 'functions_time.c', 'operators.c')
+  'functions_regexp.c',
+  'functions_search.c',
+  'functions_text.c',
+  'functions_time.c',
+  'functions_url.c',
+  'operators.c',
+)

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "processors/sql/language/bind.h"
+#include "processors/sql/language/nested.h"
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/words.h"
 #include "protocol/text/c_locale.h"
@@ -168,9 +169,7 @@ static int signature_cost(
         return -1;
     for (size_t i = 0; i < expr->arg_count; i++) {
         char letter = arg_letter(signature, i);
-        int one = letter == 0                      ? -1
-                  : letter == '*' || letter == 'e' ? 0
-                                                   : letter_cost(expr, i, letter);
+        int one = letter == 0 ? -1 : letter == '*' ? 0 : letter_cost(expr, i, letter);
         if (one < 0)
             return -1;
         cost += one;
@@ -198,9 +197,8 @@ static struct sql_type field_type(struct sql_binder *binder, const struct sql_ex
 {
     struct bytes name = value_bytes(expr->args[1]->constant);
     const struct sql_nested *nested = nested_argument(expr);
-    for (size_t i = 0; i < nested->count && expr->args[1]->kind == EXPR_LITERAL; i++) {
-        if (!word_same(nested->fields[i].name, name))
-            continue;
+    size_t i = expr->args[1]->kind == EXPR_LITERAL ? sql_field_index(nested, name, 0) : SIZE_MAX;
+    if (i < nested->count) {
         expr->args[1]->constant =
             value_text(nested->fields[i].name.data, nested->fields[i].name.len);
         return nested->fields[i].type;
@@ -237,9 +235,7 @@ static void convert_args(struct sql_binder *binder, struct sql_expr *expr, const
     (void)common_type(binder, expr, signature, &common);
     for (size_t i = 0; i < expr->arg_count; i++) {
         char letter = arg_letter(signature, i);
-        struct sql_type type = letter == '*'   ? common
-                               : letter == 'e' ? expr->args[0]->type.nested->fields[0].type
-                                               : sql_type_of(letter_kind(letter));
+        struct sql_type type = letter == '*' ? common : sql_type_of(letter_kind(letter));
         if (type.kind == SQL_NULL || expr->args[i]->type.kind == SQL_NULL)
             continue;
         if (sql_is_nested(type) && !type.nested) /* any ARRAY, MAP or STRUCT */

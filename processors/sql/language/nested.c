@@ -244,6 +244,34 @@ bool sql_part_read(
     return true;
 }
 
+int64_t sql_json_count(struct bytes json)
+{
+    struct json_iter iter;
+    struct json_string name;
+    int64_t count = 0;
+    for (bool open = json_open(&iter, json); open && json_next(&iter, &name, &json);)
+        count++;
+    return count;
+}
+
+struct bytes sql_json_part(struct sql_scratch *scratch, struct bytes json, struct sql_value key)
+{
+    struct json_iter iter;
+    struct json_string name;
+    struct bytes part, found = { NULL, 0 };
+    if (!json_open(&iter, json) || iter.object != (key.tag == VALUE_TEXT))
+        return found;
+    if (!iter.object && key.i < 0)
+        key.i += sql_json_count(json);
+    for (int64_t i = 0; json_next(&iter, &name, &part); i++) {
+        if (!iter.object && i == key.i)
+            return part;
+        if (iter.object && bytes_equal(sql_member_name(scratch, &name), value_bytes(key)))
+            found = part;
+    }
+    return found;
+}
+
 bool sql_parts_of(
     struct sql_frame *frame, struct sql_value value, struct sql_type type, struct sql_builder *ret)
 {

@@ -77,6 +77,12 @@ bool sql_parts_of(struct sql_frame *frame, struct sql_value value, struct sql_ty
 bool sql_part_read(
     struct sql_scratch *scratch, struct bytes json, struct sql_type type, struct sql_value *ret);
 
+/* Return the text of a part of a valid JSON value, or null. `key` is the name of a member, of which
+ * the last one counts, or an index: 0 for the first element, and -1 for the last one. */
+struct bytes sql_json_part(struct sql_scratch *scratch, struct bytes json, struct sql_value key);
+/* Return the number of elements or members of a valid JSON value. */
+int64_t sql_json_count(struct bytes json);
+
 /* Build a value of a nested type from one valid JSON value that is not null. Returns false if the
  * value or one of its parts has another type. The result can point into `json`. */
 bool sql_nested_read(

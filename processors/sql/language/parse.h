@@ -78,6 +78,12 @@ void parse_number_value(struct sql_parser *parser, struct sql_expr *literal);
 bool parse_enter(struct sql_parser *parser);
 
 struct sql_expr *parse_expr(struct sql_parser *parser);
+/* Parse an expression without comparisons and logical operators. */
+struct sql_expr *parse_operand(struct sql_parser *parser);
+/* Parse a constructor or a function with a syntax of its own. Returns NULL if none follows. */
+struct sql_expr *parse_form(struct sql_parser *parser);
+/* Return a node that begins at `at` and ends with the last token taken. */
+struct sql_expr *parse_new_expr(struct sql_parser *parser, enum sql_expr_kind kind, uint32_t at);
 struct sql_expr **parse_exprs(struct sql_parser *parser, size_t *ret_count);
 struct sql_order *parse_order(struct sql_parser *parser, size_t *ret_count);
 struct sql_over *parse_over(struct sql_parser *parser);

@@ -17,6 +17,11 @@ static struct sql_expr *new_expr(struct sql_parser *parser, enum sql_expr_kind k
     return expr;
 }
 
+struct sql_expr *parse_new_expr(struct sql_parser *parser, enum sql_expr_kind kind, uint32_t at)
+{
+    return new_expr(parser, kind, at);
+}
+
 static void add_arg(struct sql_parser *parser, struct sql_expr *expr, struct sql_expr *arg)
 {
     *SQL_APPEND(parser->arena, expr->args, expr->arg_count) = arg;
@@ -217,22 +222,6 @@ static struct sql_expr *parse_subquery(
     return expr;
 }
 
-/* ARRAY[1, 2] */
-static struct sql_expr *parse_array(struct sql_parser *parser)
-{
-    struct sql_expr *expr = new_expr(parser, EXPR_CALL, parser->token[-1].at);
-    *SQL_APPEND(parser->arena, expr->names, expr->name_count) = bytes_text("array");
-    parser->token++;
-    while (!parse_sees_sign(parser, 0, "]") && parser->token->kind != TOKEN_END) {
-        add_arg(parser, expr, parse_expr(parser));
-        if (!parse_sign(parser, ","))
-            break;
-    }
-    parse_need_sign(parser, "]");
-    expr->place.end = parser->token[-1].end;
-    return expr;
-}
-
 /* Parse a column, with the names of its relation and of its fields. */
 static struct sql_expr *parse_column(struct sql_parser *parser)
 {
@@ -272,10 +261,8 @@ static struct sql_expr *parse_primary(struct sql_parser *parser)
         parser->token += 2;
         return parse_subquery(parser, EXPR_EXISTS, at);
     }
-    if (parse_sees_word(parser, 0, "array") && parse_sees_sign(parser, 1, "[")) {
-        parser->token++;
-        return parse_array(parser);
-    }
+    if ((expr = parse_form(parser)))
+        return expr;
     /* LEFT, RIGHT and the like are functions, too. */
     if (parser->token->kind == TOKEN_WORD && parse_sees_sign(parser, 1, "("))
         return parse_call(parser);
@@ -368,6 +355,15 @@ static struct sql_expr *parse_level(struct sql_parser *parser, int level)
     return expr;
 }
 
+struct sql_expr *parse_operand(struct sql_parser *parser)
+{
+    if (!parse_enter(parser))
+        return literal(parser, parser->token->at, SQL_NULL, value_null());
+    struct sql_expr *expr = parse_level(parser, 0);
+    parser->depth--;
+    return expr;
+}
+
 static struct sql_expr *parse_in(struct sql_parser *parser, struct sql_expr *value)
 {
     parse_need_sign(parser, "(");
@@ -406,6 +402,13 @@ static struct sql_expr *parse_like(
     if (parse_word(parser, "escape"))
         add_arg(parser, expr, parse_level(parser, 0));
     return expr;
+}
+
+/* Take RLIKE or REGEXP if a pattern follows. Otherwise the word can be the name of a column. */
+static bool parse_regexp_word(struct sql_parser *parser)
+{
+    return parser->token < parser->last && parser->token[1].kind == TOKEN_STRING &&
+           (parse_word(parser, "rlike") || parse_word(parser, "regexp"));
 }
 
 static struct sql_expr *parse_is(struct sql_parser *parser, struct sql_expr *value)
@@ -454,6 +457,8 @@ static struct sql_expr *parse_comparison(struct sql_parser *parser)
             expr = parse_like(parser, "like", expr);
         else if (parse_word(parser, "ilike"))
             expr = parse_like(parser, "ilike", expr);
+        else if (parse_regexp_word(parser))
+            expr = new_call(parser, "regexp_like", expr, parse_level(parser, 0));
         else if (!negated && parse_word(parser, "is"))
             expr = parse_is(parser, expr);
         found = expr != before;

@@ -218,7 +218,8 @@ static struct bytes hex_bytes(struct lexer *lexer)
 static struct bytes sign(struct lexer *lexer)
 {
     static const char *const signs[] = { "->>", "->", "=>", "<>", "!=", "<=", ">=", "||",
-        "::", "==", "+", "-", "*", "/", "%", "=", "<", ">", "(", ")", "[", "]", ",", ".", ";" };
+        "::", ":=", ":", "{", "}", "==", "+", "-", "*", "/", "%", "=", "<", ">", "(", ")", "[", "]",
+        ",", ".", ";" };
     static const char *const typographic[] = { "\xe2\x80\x98", "\xe2\x80\x99", "\xe2\x80\x9c",
         "\xe2\x80\x9d" };
     if (follows(lexer, SQL_DIALECT_7)) {
