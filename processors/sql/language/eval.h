@@ -79,8 +79,8 @@ static inline struct sql_value sql_run(const struct sql_expr *expr, struct sql_f
  *     *                 any type; all arguments with * have the same one
  *     .                 any type, each its own
  *     +                 the argument before can be repeated
- * The result can also be 1 (the type of the first argument), e (of its elements), f (of its field), * (the common type),
- * [ (an array of the common type), or V (ARRAY<VARCHAR>).
+ * The result can also be 1 (the type of the first argument), e (of its elements), f (of its field),
+ * * (the common type), [ (an array of the common type), V (ARRAY<VARCHAR>), or . (set by `bind`).
  * An argument m is a BIGINT or a DECIMAL of any precision and scale. The result is then 1, or a
  * DECIMAL for a sum (m), a product (M) or a rounded number (R).
  */
