@@ -23,13 +23,21 @@ const char mem_exhausted[] = "out of memory";
 struct block {
     struct list link;
     struct scope_heap *heap; /* NULL: the block belongs to no scope */
-    size_t unused;           /* padding, to align the caller's memory to 16 bytes */
+    size_t size;             /* of the caller's memory */
 };
 
 static void *mem_check(void *pointer)
 {
     if (!pointer)
         check_failed(__FILE__, __LINE__, mem_exhausted);
+    return pointer;
+}
+
+/* Return the result of an allocation. NULL lets a scope with a memory limit fail. */
+static void *mem_tried(void *pointer)
+{
+    if (!pointer && scope_thread.heap && scope_thread.heap->limited)
+        scope_fail(scope_thread.heap->limited, mem_exhausted);
     return pointer;
 }
 
@@ -46,13 +54,23 @@ static void unlock(struct scope_heap *heap)
     atomic_flag_clear_explicit(&heap->busy, memory_order_release);
 }
 
+/* Return whether a block of this size may be added to `heap`, which can be NULL. */
+static bool has_room(const struct scope_heap *heap, size_t size)
+{
+    const struct scope *scope = heap ? heap->limited : NULL;
+    return size <= SIZE_MAX / 2 && (!scope || atomic_load(&scope->used) + size <= scope->limit);
+}
+
 /* Track a new block in `heap`, unless that is NULL. Returns the memory after the header. */
-static void *add_block(struct block *block, struct scope_heap *heap)
+static void *add_block(struct block *block, size_t size, struct scope_heap *heap)
 {
     if (!block)
         return NULL;
     block->heap = heap;
+    block->size = size;
     if (heap) {
+        if (heap->limited)
+            atomic_fetch_add(&heap->limited->used, size);
         lock(heap);
         list_append(&heap->blocks, &block->link);
         unlock(heap);
@@ -65,6 +83,8 @@ static struct block *remove_block(void *pointer)
     struct block *block = (struct block *)pointer - 1;
     struct scope_heap *heap = block->heap;
     if (heap) {
+        if (heap->limited)
+            atomic_fetch_sub(&heap->limited->used, block->size);
         lock(heap);
         block->link.prev->next = block->link.next;
         block->link.next->prev = block->link.prev;
@@ -77,8 +97,9 @@ static void *allocate(size_t size)
 {
     if (!mem_has_headers)
         return malloc(size ? size : 1);
-    return size > SIZE_MAX / 2 ? NULL
-                               : add_block(malloc(sizeof(struct block) + size), scope_thread.heap);
+    if (!has_room(scope_thread.heap, size))
+        return NULL;
+    return add_block(malloc(sizeof(struct block) + size), size, scope_thread.heap);
 }
 
 static void *allocate_zeroed(size_t count, size_t size)
@@ -86,23 +107,23 @@ static void *allocate_zeroed(size_t count, size_t size)
     size_t bytes;
     if (!mem_has_headers)
         return calloc(count ? count : 1, size ? size : 1);
-    if (__builtin_mul_overflow(count, size, &bytes) || bytes > SIZE_MAX / 2)
+    if (__builtin_mul_overflow(count, size, &bytes) || !has_room(scope_thread.heap, bytes))
         return NULL;
-    return add_block(calloc(1, sizeof(struct block) + bytes), scope_thread.heap);
+    return add_block(calloc(1, sizeof(struct block) + bytes), bytes, scope_thread.heap);
 }
 
 static void *reallocate(void *pointer, size_t size)
 {
     if (!mem_has_headers)
         return realloc(pointer, size ? size : 1);
-    if (!pointer || size > SIZE_MAX / 2)
-        return pointer ? NULL : allocate(size);
+    if (!pointer)
+        return allocate(size);
     struct block *block = remove_block(pointer);
     struct scope_heap *heap = block->heap;
-    struct block *moved = realloc(block, sizeof(*block) + size);
+    struct block *moved = has_room(heap, size) ? realloc(block, sizeof(*block) + size) : NULL;
     if (!moved)
-        (void)add_block(block, heap);
-    return add_block(moved, heap);
+        (void)add_block(block, block->size, heap);
+    return add_block(moved, size, heap);
 }
 
 void mem_keep(void *pointer)
@@ -140,17 +161,17 @@ void *mem_realloc(void *pointer, size_t size)
 
 void *mem_try_alloc(size_t size)
 {
-    return allocate(size);
+    return mem_tried(allocate(size));
 }
 
 void *mem_try_zalloc(size_t size)
 {
-    return allocate_zeroed(size, 1);
+    return mem_tried(allocate_zeroed(size, 1));
 }
 
 void *mem_try_realloc(void *pointer, size_t size)
 {
-    return reallocate(pointer, size);
+    return mem_tried(reallocate(pointer, size));
 }
 
 void mem_free(void *pointer)
@@ -202,7 +223,7 @@ char *mem_try_strdup(const char *text)
 
 char *mem_try_strndup(const char *text, size_t len)
 {
-    char *copy = allocate(len + 1);
+    char *copy = mem_try_alloc(len + 1);
     if (copy) {
         if (len) /* `text` may be NULL if `len` is 0 */
             memcpy(copy, text, len);

@@ -20,6 +20,7 @@ struct resource {
     void *address;             /* NULL: a child process */
     size_t size;               /* size of a mapping */
     void (*end)(void *object); /* destructor of an object */
+    void (*stop)(void *object);
     pid_t child;
 };
 
@@ -29,7 +30,23 @@ _Thread_local struct scope_thread scope_thread;
 
 NORETURN static void leave(void)
 {
+    const struct scope *scope = scope_thread.scope;
+    if (scope->limit && pthread_equal(scope->owner, pthread_self())) {
+        while (atomic_load(&scope->helpers)) /* they may use the stack of this thread */
+            (void)sched_yield();
+    }
     longjmp(scope_thread.guard->jump, 1);
+}
+
+void scope_fail(struct scope *scope, const char *text)
+{
+    if (atomic_flag_test_and_set(&scope->claimed))
+        return;
+    scope->out_of_memory = text == mem_exhausted;
+    (void)snprintf(scope->text, sizeof(scope->text), "%s", text);
+    atomic_store(&scope->failed, true);
+    if (scope->failing)
+        scope->failing(scope);
 }
 
 void check_failed(const char *file, int line, const char *text)
@@ -39,17 +56,9 @@ void check_failed(const char *file, int line, const char *text)
         (void)fprintf(stderr, "%s:%d: check failed: %s\n", file, line, text);
         abort();
     }
-    if (!atomic_flag_test_and_set(&scope->claimed)) {
-        scope->out_of_memory = text == mem_exhausted;
-        if (scope->out_of_memory)
-            (void)snprintf(scope->text, sizeof(scope->text), "%s", text);
-        else
-            (void)snprintf(
-                scope->text, sizeof(scope->text), "%s:%d: check failed: %s", file, line, text);
-        atomic_store(&scope->failed, true);
-        if (scope->failing)
-            scope->failing(scope);
-    }
+    char cause[SCOPE_TEXT_SIZE];
+    (void)snprintf(cause, sizeof(cause), "%s:%d: check failed: %s", file, line, text);
+    scope_fail(scope, text == mem_exhausted ? text : cause);
     while (!atomic_load(&scope->failed)) /* wait until the other thread has written the reason */
         (void)sched_yield();
     leave();
@@ -60,6 +69,12 @@ void scope_check(void)
     const struct scope_thread *self = &scope_thread;
     if (self->scope && self->guard && atomic_load(&self->scope->failed))
         leave();
+}
+
+void scope_waits(bool waits)
+{
+    if (scope_thread.scope && scope_thread.scope->waiting)
+        atomic_store(scope_thread.scope->waiting, waits);
 }
 
 bool scope_call(void (*call)(void *context), void *context)
@@ -111,6 +126,14 @@ int scope_init(struct scope *scope, void (*failing)(struct scope *scope))
         mmap(NULL, FILES_SIZE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     scope->files = files == MAP_FAILED ? NULL : files;
     return scope->files ? 0 : -ENOMEM;
+}
+
+void scope_limit_memory(struct scope *scope, size_t limit)
+{
+    scope->limit = limit ? limit : SIZE_MAX / 2;
+    scope->owner = pthread_self();
+    for (size_t i = 0; i < SCOPE_HEAPS; i++)
+        scope->heaps[i].limited = scope;
 }
 
 void scope_done(struct scope *scope)
@@ -181,6 +204,7 @@ static int add_resource(struct resource content)
     if (!resource)
         return -ENOMEM;
     *resource = content;
+    atomic_fetch_add(&scope->used, content.size);
     (void)pthread_mutex_lock(&scope->lock);
     list_append(&scope->resources, &resource->link);
     (void)pthread_mutex_unlock(&scope->lock);
@@ -200,6 +224,7 @@ static void remove_resource(const void *address, pid_t child)
             continue;
         found = resource;
         list_remove(node);
+        atomic_fetch_sub(&scope->used, resource->size);
     }
     (void)pthread_mutex_unlock(&scope->lock);
     mem_free(found);
@@ -218,6 +243,11 @@ void scope_unmapping(const void *address)
 int scope_hold(void *object, void (*end)(void *object))
 {
     return add_resource((struct resource){ .address = object, .end = end });
+}
+
+int scope_hold_child(void *object, void (*stop)(void *object), void (*end)(void *object))
+{
+    return add_resource((struct resource){ .address = object, .stop = stop, .end = end });
 }
 
 void scope_let_go(const void *object)
@@ -242,6 +272,8 @@ void scope_end_children(struct scope *scope)
         const struct resource *resource = list_entry(node, struct resource, link);
         if (!resource->address)
             (void)kill(resource->child, SIGKILL);
+        else if (resource->stop)
+            resource->stop(resource->address);
     }
     (void)pthread_mutex_unlock(&scope->lock);
 }

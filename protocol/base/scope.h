@@ -10,6 +10,8 @@
  *
  * An allocation may thus jump. So a thread that holds a lock may allocate only with mem_try_alloc.
  *
+ * A scope with a memory limit does the same for a smaller unit of work, such as an SQL statement.
+ *
  * On a thread without a scope, nothing is tracked, and scope_call only calls the function.
  */
 #ifndef BASE_SCOPE_H
@@ -31,7 +33,8 @@ enum {
 
 struct scope_heap {
     atomic_flag busy;
-    struct list blocks; /* see mem.c */
+    struct list blocks;    /* see mem.c */
+    struct scope *limited; /* its scope, if that has a memory limit; otherwise NULL */
     char other_cache_line[64];
 };
 
@@ -47,6 +50,13 @@ struct scope {
     atomic_uint_fast64_t *files; /* a bit for each open file; NULL: files are not tracked */
     pthread_mutex_t lock;
     struct list resources; /* mappings, objects, child processes; protected by `lock` */
+    atomic_bool *waiting;  /* see scope_waits; may be NULL */
+
+    /* ---- with a memory limit ---- */
+    size_t limit;        /* in bytes; 0: none */
+    atomic_size_t used;  /* by blocks with headers, and by mappings */
+    pthread_t owner;     /* the thread that has set the limit */
+    atomic_uint helpers; /* threads that thread_start has started and that still run */
 };
 
 /* The scope that a thread belongs to, and the list that tracks the thread's allocations. */
@@ -59,6 +69,13 @@ extern _Thread_local struct scope_thread scope_thread __attribute__((tls_model("
 
 /* Initialize a scope. Returns 0 or -ENOMEM. */
 int scope_init(struct scope *scope, void (*failing)(struct scope *scope)) MUST_CHECK;
+/* Limit the memory of a scope. The first call must precede its first allocation. The scope then
+ * fails as soon as any allocation fails, also one by mem_try_alloc. Memory is counted only if
+ * mem_has_headers is set. After a failure, the calling thread leaves scope_call only when the
+ * threads that it has started have ended, so `failing` must make them end. */
+void scope_limit_memory(struct scope *scope, size_t limit);
+/* Mark a scope as failed, without jumping. Any thread may call this. */
+void scope_fail(struct scope *scope, const char *text);
 /* End the child processes of a failed scope, so that threads do not wait for them. */
 void scope_end_children(struct scope *scope);
 /* Close all files of a failed scope. */
@@ -77,6 +94,9 @@ bool scope_call(void (*call)(void *context), void *context);
 bool scope_call_in(struct scope *scope, void (*call)(void *context), void *context);
 /* If this thread's scope has failed, jump out of the enclosing scope_call. */
 void scope_check(void);
+/* Note that this thread begins or ends a wait for another service, which has a time limit of its
+ * own. A watchdog that reads scope->waiting then does not take the wait for an endless loop. */
+void scope_waits(bool waits);
 /* Set the list that tracks this thread's new allocations, and return the previous list. With NULL,
  * they are not tracked and survive scope_free. scope_call restores the list when it returns. */
 static inline struct scope_heap *scope_use_heap(struct scope_heap *heap)
@@ -118,6 +138,9 @@ int scope_mapped(void *address, size_t size) MUST_CHECK;
 void scope_unmapping(const void *address);
 /* Track an object of another library, so that scope_free calls `end`. scope_let_go undoes this. */
 int scope_hold(void *object, void (*end)(void *object)) MUST_CHECK;
+/* Track a thread that stands in for a child process: scope_end_children also calls `stop`. */
+int scope_hold_child(
+    void *object, void (*stop)(void *object), void (*end)(void *object)) MUST_CHECK;
 void scope_let_go(const void *object);
 /* Track a child process that was just started. Call scope_child_ended before waitpid. */
 int scope_child_started(pid_t child) MUST_CHECK;

@@ -26,8 +26,10 @@ static void call(void *context)
 
 static void *run_in_scope(void *context)
 {
-    scope_enter(((const struct beginning *)context)->scope);
+    struct scope *scope = ((const struct beginning *)context)->scope;
+    scope_enter(scope);
     (void)scope_call(call, context);
+    atomic_fetch_sub(&scope->helpers, 1);
     return NULL;
 }
 
@@ -41,6 +43,7 @@ int thread_start(pthread_t *ret, void *(*run)(void *context), void *context)
         if (!begin)
             return ENOMEM;
         *begin = (struct beginning){ scope_thread.scope, run, context };
+        atomic_fetch_add(&scope_thread.scope->helpers, 1);
     }
     (void)sigfillset(&most);
     for (size_t i = 0; i < ARRAY_COUNT(faults); i++)
@@ -49,8 +52,10 @@ int thread_start(pthread_t *ret, void *(*run)(void *context), void *context)
     int status =
         pthread_create(ret, NULL, begin ? run_in_scope : run, begin ? (void *)begin : context);
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
-    if (status)
+    if (status && begin) {
+        atomic_fetch_sub(&scope_thread.scope->helpers, 1);
         mem_free(begin);
+    }
     return status;
 }
 
