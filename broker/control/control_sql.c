@@ -6,7 +6,7 @@
 #include "broker/sql/service.h"
 #include "protocol/base/mem.h"
 
-struct sql_request {
+struct control_sql_call {
     struct sql_call call;
     struct control_request *request;
     struct control *control;
@@ -14,7 +14,7 @@ struct sql_request {
 
 static void respond(struct sql_call *call, int status, struct out *body)
 {
-    struct sql_request *sql = container_of(call, struct sql_request, call);
+    struct control_sql_call *sql = container_of(call, struct control_sql_call, call);
     struct control_request *request = sql->request;
     request->gone = NULL;
     mem_free(sql);
@@ -24,16 +24,17 @@ static void respond(struct sql_call *call, int status, struct out *body)
 /* End the query of a client that has disconnected. */
 static void client_gone(struct control_request *request)
 {
-    struct sql_request *sql = request->context;
+    struct control_sql_call *sql = request->context;
     struct control *control = sql->control;
     sql_service_gone(control->options.sql, &sql->call);
 }
 
 /* Read the members of the request that concern its rows. */
-static struct sql_request *read_request(struct control *control, struct control_request *request)
+static struct control_sql_call *read_request(
+    struct control *control, struct control_request *request)
 {
     const json_t *body = request->body;
-    struct sql_request *sql = mem_zalloc(1, sizeof(*sql));
+    struct control_sql_call *sql = mem_zalloc(1, sizeof(*sql));
     json_int_t rows = json_integer_value(json_object_get(body, "rows"));
     json_int_t memory = json_integer_value(json_object_get(body, "memory"));
     json_int_t timeout = json_integer_value(json_object_get(body, "timeout_ms"));
@@ -57,7 +58,7 @@ void control_sql(struct control *control, struct control_request *request, const
         control_refuse(request, 400, "expected {\"sql\": text}");
         return;
     }
-    struct sql_request *sql = read_request(control, request);
+    struct control_sql_call *sql = read_request(control, request);
     sql->call.text = bytes_of(json_string_value(text), json_string_length(text));
     sql_service_execute(control->options.sql, &sql->call);
 }

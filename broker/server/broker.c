@@ -175,6 +175,7 @@ static int open_parts(struct broker *broker)
         .default_partitions = broker->config->num_partitions,
         .builtins = broker->modules,
         .worker_program = broker->config->processors_program,
+        .isolates_sql = true,
     };
     broker->processors =
         processors_create(&processors, broker->platform, broker->storage, broker->workers);

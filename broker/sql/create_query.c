@@ -1,13 +1,11 @@
 /* create_query.c - executes CREATE ... AS SELECT and INSERT INTO ... SELECT. See service.h. */
-#include <errno.h>
 #include <stdio.h>
 #include <xxhash.h>
 
+#include "broker/sql/job.h"
 #include "broker/sql/operation.h"
 #include "processors/plugin/module.h"
 #include "processors/sql/catalog/declaration.h"
-#include "processors/sql/live/module.h"
-#include "processors/sql/session/replace.h"
 #include "protocol/base/mem.h"
 
 /* ---- steps ----------------------------------------------------------------------------------- */
@@ -94,49 +92,6 @@ static void start(struct operation *operation, const struct sql_statement *state
     mem_free(like);
 }
 
-/* Check that the new query can replace the running query of the same name, if there is one. If not,
- * respond with an error and return false. */
-static bool check_replace(struct sql_service *service, struct sql_call *call, const char *text)
-{
-    struct out refusal = { 0 };
-    struct sql_error error = { 0 };
-    int r = sql_replace_check(
-        &service->catalog, call->execution->statement->name, text, &refusal, &error);
-    out_bytes(&refusal, "", 1);
-    if (r && r != -ENOENT)
-        sql_call_fail(call, 409, "%s", refusal.len > 1 ? (char *)refusal.data : error.text);
-    out_done(&refusal);
-    return r == 0 || r == -ENOENT;
-}
-
-/* Check the query, and append the declaration of its output. Returns false if the query can't start
- * now. In that case an error response has been sent, or the call waits for a schema registry. */
-static bool check_query(
-    struct sql_service *service, struct sql_call *call, const char *text, struct out *declaration)
-{
-    const struct sql_statement *statement = call->execution->statement;
-    struct sql_error error = { 0 };
-    struct sql_entry target;
-    if (!sql_catalog_check(&service->catalog, statement, call->execution->text, sql_module_check,
-            declaration, &error)) {
-        sql_call_refuse(call, 400, &error);
-        return false;
-    }
-    if (statement->kind == STATEMENT_CREATE_AS &&
-        (!sql_check_name(service, call) ||
-            (statement->replace && !check_replace(service, call, text))))
-        return false;
-    bool inserts =
-        !declaration->len && catalog_find(service->broker->storage, statement->name, &target);
-    bool ready = sql_execution_write(call->execution,
-        inserts ? bytes_text(target.declaration) : bytes_of(declaration->data, declaration->len));
-    if (inserts)
-        sql_entry_done(&target);
-    if (!ready) /* sql_create_query is called again when the registry has answered */
-        sql_call_continue(service, call);
-    return ready;
-}
-
 /* Keep the name of the processor and the topic of the query that is replaced. */
 static void keep_processor_and_topic(struct operation *operation, const struct sql_entry *old)
 {
@@ -177,12 +132,11 @@ static void begin(struct sql_service *service, struct sql_call *call,
 void sql_create_query(struct sql_service *service, struct sql_call *call)
 {
     const struct sql_statement *statement = call->execution->statement;
-    struct bytes own = call->execution->text;
-    struct out declaration = { 0 };
-    char *text = statement->replace ? sql_replace_text(&service->catalog, statement, own)
-                                    : mem_strndup((const char *)own.data, own.len);
-    if (check_query(service, call, text, &declaration))
-        begin(service, call, statement, text, bytes_of(declaration.data, declaration.len));
-    out_done(&declaration);
+    const struct sql_reply *reply = &call->job->reply;
+    if (statement->kind == STATEMENT_CREATE_AS && !sql_check_name(service, call))
+        return;
+    char *text = mem_strndup((const char *)reply->query.data, reply->query.len);
+    begin(
+        service, call, statement, text, bytes_of(reply->declaration.data, reply->declaration.len));
     mem_free(text);
 }

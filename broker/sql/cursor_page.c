@@ -1,47 +1,35 @@
-/* cursor_page.c - computes a page, on the thread of the cursor. See cursor.h. */
+/* cursor_page.c - reads a page of SELECT ... EMIT CHANGES, on the thread of the cursor. The broker
+ * has written this SELECT itself, so it needs no worker. See cursor.h. */
 #include <errno.h>
 
 #include "broker/sql/cursor.h"
-#include "processors/sql/session/page.h"
 
 bool cursor_add_row(void *context, const struct sql_value *values)
 {
     struct sql_cursor *cursor = context;
     struct follow *follow = cursor->follow;
-    const struct sql_query *query = cursor->run.query;
-    struct out *rows = &cursor->rows;
-    out_text(rows, cursor->row_count++ ? "," : "");
-    if (follow)
-        sql_follow_row(follow, values, cursor->as_text, rows);
-    else
-        sql_page_row(rows, query->columns, values, query->column_count, cursor->as_text);
-    if (follow && follow->limited && --follow->left == 0)
+    struct sql_reply *page = &cursor->page;
+    out_text(&page->rows, page->row_count++ ? "," : "");
+    sql_follow_row(follow, values, cursor->as_text, &page->rows);
+    if (follow->limited && --follow->left == 0)
         return false;
-    return cursor->row_count < cursor->rows_max && rows->len < SQL_PAGE_BYTES;
+    return page->row_count < cursor->rows_max && page->rows.len < SQL_PAGE_BYTES;
 }
 
-static int next_rows(struct sql_cursor *cursor)
+void cursor_compute_page(struct work_job *work)
 {
-    struct sql_run *run = &cursor->run;
-    if (!run->query && !sql_execution_bind(cursor->execution, run))
-        return -EINVAL;
-    if (!cursor->columns.len)
-        sql_page_columns(&cursor->columns, run->query->columns, run->query->column_count);
-    return sql_run_next(run);
-}
-
-void cursor_compute_page(struct work_job *job)
-{
-    struct sql_cursor *cursor = container_of(job, struct sql_cursor, job);
+    struct sql_cursor *cursor = container_of(work, struct sql_cursor, work);
     struct follow *follow = cursor->follow;
-    cursor->row_count = cursor->rows.len = 0;
-    cursor->status = next_rows(cursor);
-    if (!follow)
-        return;
-    sql_run_done(&cursor->run); /* a continuous query runs a new SELECT for each page */
-    cursor->run.query = NULL;
-    if (cursor->status == 0) /* advance even if the records gave no row */
+    struct sql_reply *page = &cursor->page;
+    struct sql_run *run = &cursor->run;
+    bool bound = sql_execution_bind(cursor->execution, run);
+    int r = bound ? sql_run_next(run) : -ENOENT;
+    sql_run_done(run);
+    if (r == 0) /* advance even if the records gave no row */
         follow->position = follow->page_end;
-    if (cursor->status >= 0)
-        cursor->status = !follow->limited || follow->left > 0;
+    page->records = atomic_load(&run->records);
+    page->more = !follow->limited || follow->left > 0;
+    if (r < 0)
+        sql_reply_fail(page, r == -ECANCELED || r == -ESHUTDOWN ? -ECANCELED : -ENODATA, "%s",
+            bound ? run->error : cursor->execution->error.text);
 }

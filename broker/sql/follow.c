@@ -2,59 +2,18 @@
 #include "broker/sql/follow.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 
+#include "broker/sql/job.h"
 #include "broker/sql/operation.h"
 #include "processors/engine/listing.h"
-#include "processors/sql/language/names.h"
-#include "processors/sql/live/module.h"
 #include "protocol/base/mem.h"
 #include "protocol/formats/json/json.h"
-#include "protocol/text/c_locale.h"
 
 /* ---- start ----------------------------------------------------------------------------------- */
 
-/* Overwrite LIMIT and its number with spaces: the cursor counts the rows. Returns false if
- * the number is not a constant. */
-static bool take_limit(const struct sql_statement *statement, char *text, struct follow *follow)
-{
-    const struct sql_query *query = statement->query;
-    const struct sql_expr *limit = query->limit;
-    if (!limit)
-        return true;
-    if (limit->kind != EXPR_LITERAL || limit->constant.tag != VALUE_INT || limit->constant.i < 0 ||
-        query->offset)
-        return false;
-    size_t at = limit->place.at - statement->place.at;
-    while (at > 0 && c_isspace((unsigned char)text[at - 1]))
-        at--;
-    if (at < 5 || c_strncasecmp(text + at - 5, "limit", 5) != 0)
-        return false;
-    memset(text + at - 5, ' ', limit->place.end - statement->place.at - at + 5);
-    follow->limited = true;
-    follow->left = (uint64_t)limit->constant.i;
-    return true;
-}
-
-/* Make the statement of the temporary query, and append the declaration of its topic. */
-static char *make_query(struct sql_service *service, const struct follow *follow,
-    const struct sql_statement *statement, const char *select, bool table, struct out *declaration,
-    struct sql_error *error)
-{
-    struct out text = { 0 };
-    out_text(&text, table ? "CREATE TABLE " : "CREATE STREAM ");
-    sql_name_write(&text, bytes_text(follow->name));
-    out_printf(&text, " AS %s", select);
-    bool valid = sql_catalog_check(&service->catalog, statement, bytes_of(text.data, text.len),
-        sql_module_check, declaration, error);
-    char *query = valid ? mem_strndup((const char *)text.data, text.len) : NULL;
-    out_done(&text);
-    return query;
-}
-
 static void query_runs(struct operation *operation)
 {
-    sql_cursor_open(operation->service, operation->call, operation->follow);
+    sql_cursor_follow(operation->service, operation->call, operation->follow);
     operation->follow = NULL;
     operation_free(operation);
 }
@@ -66,29 +25,17 @@ static void topic_ready(struct operation *operation)
 
 void sql_follow_open(struct sql_service *service, struct sql_call *call)
 {
-    const struct sql_statement *statement = call->execution->statement;
+    const struct sql_reply *reply = &call->job->reply;
     struct follow *follow = mem_zalloc(1, sizeof(*follow));
-    struct sql_error error = { 0 }, as_table = { 0 };
-    struct out declaration = { 0 };
-    struct bytes text = call->execution->text;
-    char *select = mem_strndup((const char *)text.data, text.len), *query = NULL;
-    (void)snprintf(
-        follow->name, sizeof(follow->name), SQL_FOLLOW_PREFIX "%" PRIu64, ++service->last_id);
-    if (!take_limit(statement, select, follow)) {
-        sql_fail(&error, statement->place.at, statement->place.end,
-            "with EMIT, LIMIT must be a number, and OFFSET is not possible");
-    } else {
-        query = make_query(service, follow, statement, select, false, &declaration, &error);
-        if (!query) {
-            declaration.len = 0;
-            query = make_query(service, follow, statement, select, true, &declaration, &as_table);
-        }
-    }
-    mem_free(select);
-    if (!query) {
-        sql_call_refuse(call, 400, *as_table.text ? &as_table : &error);
+    struct sql_error error = { 0 };
+    memcpy(follow->name, call->job->follow, sizeof(follow->name));
+    follow->limited = reply->limit >= 0;
+    follow->left = follow->limited ? (uint64_t)reply->limit : 0;
+    if (sql_script_read(
+            &follow->script, bytes_of(reply->declaration.data, reply->declaration.len), &error) ||
+        follow->script.relation_count != 1) {
+        sql_call_fail(call, 400, "the columns of the result can't be declared: %s", error.text);
         sql_follow_free(follow);
-        out_done(&declaration);
         return;
     }
     struct operation *operation = operation_create(service, call);
@@ -96,12 +43,7 @@ void sql_follow_open(struct sql_service *service, struct sql_call *call)
     operation->entry.name = mem_strdup(follow->name);
     operation->topic = mem_strdup(follow->name);
     operation->entry.processor = mem_strdup(follow->name);
-    operation->entry.query = query;
-    error = (struct sql_error){ 0 };
-    CHECK(sql_script_read(&follow->script, bytes_of(declaration.data, declaration.len), &error) ==
-              0 &&
-          follow->script.relation_count == 1);
-    out_done(&declaration);
+    operation->entry.query = mem_strndup((const char *)reply->query.data, reply->query.len);
     operation_create_topic(operation, NULL, bytes_of(NULL, 0), topic_ready);
 }
 

@@ -12,15 +12,15 @@
 #define SQL_FOLLOW_PREFIX "_select-"
 
 struct follow {
-    char name[40];    /* of the query, its processor and its topic */
-    int64_t position; /* offset of the next row */
-    int64_t page_end; /* the current page ends before this offset */
-    bool limited;     /* the query has LIMIT; `left` counts the rows still to return */
+    char name[SQL_FOLLOW_NAME_SIZE]; /* of the query, its processor and its topic */
+    int64_t position;                /* offset of the next row */
+    int64_t page_end;                /* the current page ends before this offset */
+    bool limited; /* the query has LIMIT; `left` counts the rows still to return */
     uint64_t left;
     struct sql_script script; /* the declaration of the query's output */
 };
 
-/* Start the query of a SELECT, and open a cursor for it. */
+/* Start the query that a worker has made of a SELECT, and open a cursor for it. */
 void sql_follow_open(struct sql_service *service, struct sql_call *call);
 /* Choose the rows of the next page. Returns false if there are no new ones. */
 bool sql_follow_ready(const struct sql_service *service, struct follow *follow);

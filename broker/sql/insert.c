@@ -1,10 +1,16 @@
-/* insert.c - executes INSERT INTO ... VALUES: appends the records in one commit. See service.h. */
+/*
+ * insert.c - appends the records of an INSERT that ends. See service.h.
+ *
+ * Each reply of the worker is one commit, and the next is computed when that is durable. VALUES has
+ * a single reply, so it inserts all rows or none.
+ */
 #include "processors/sql/live/insert.h"
 
 #include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
 
-#include "broker/sql/service.h"
-#include "processors/sql/language/parse.h"
+#include "broker/sql/job.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/murmur2.h"
 #include "protocol/kafka/record.h"
@@ -13,15 +19,20 @@
 struct inserting {
     struct sql_service *service;
     struct sql_call *call;
+    struct list link; /* in service->inserts while storage has no room */
+    uint64_t rows;    /* committed so far */
+
+    /* ---- the present reply ---- */
     const struct topic *topic; /* invalid once the commit has begun: the topic may be deleted */
     int32_t partition_count;
     struct batch_builder *builders; /* one for each partition */
     struct out *batches;            /* for each partition, its finished batches */
     struct write_batch writes;
     int64_t now_ms;
-    size_t rows;
     int status;
 };
+
+/* ---- record batches -------------------------------------------------------------------------- */
 
 static void begin_batch(const struct inserting *inserting, struct batch_builder *builder)
 {
@@ -40,9 +51,8 @@ static void finish_batch(struct inserting *inserting, size_t partition)
         inserting->status = batch_builder_finish(builder, NULL, &inserting->batches[partition]);
 }
 
-static void add_record(void *context, const struct sql_inserted *inserted)
+static void add_record(struct inserting *inserting, const struct sql_inserted *inserted)
 {
-    struct inserting *inserting = context;
     const struct topic *topic = inserting->topic;
     const struct record_view record = { .key = inserted->key,
         .value = inserted->value,
@@ -60,10 +70,31 @@ static void add_record(void *context, const struct sql_inserted *inserted)
         inserting->status = -EMSGSIZE;
     else if (!inserting->status)
         inserting->status = batch_builder_append(builder, &record);
-    inserting->rows++;
 }
 
-static void free_inserting(struct inserting *inserting)
+/* Put the records of the reply into the write batch, or set inserting->status. */
+static void add_records(struct inserting *inserting, struct bytes rows)
+{
+    const struct topic *topic = inserting->topic;
+    inserting->partition_count = topic->log_count;
+    inserting->now_ms = clock_wall_ms(inserting->service->broker->platform->clock);
+    inserting->builders = mem_zalloc((size_t)topic->log_count, sizeof(*inserting->builders));
+    inserting->batches = mem_zalloc((size_t)topic->log_count, sizeof(*inserting->batches));
+    for (int32_t i = 0; i < topic->log_count; i++)
+        begin_batch(inserting, &inserting->builders[i]);
+    for (struct sql_inserted record; sql_reply_next_record(&rows, &record);)
+        add_record(inserting, &record);
+    for (int32_t i = 0; i < topic->log_count; i++) {
+        struct batch_view batch;
+        finish_batch(inserting, (size_t)i);
+        struct bytes run = bytes_of(inserting->batches[i].data, inserting->batches[i].len);
+        while (!inserting->status && batch_next(&run, &batch) == BATCH_OK)
+            write_batch_append(
+                &inserting->writes, topic->logs[i], bytes_of(batch.data, batch.size));
+    }
+}
+
+static void free_records(struct inserting *inserting)
 {
     for (int32_t i = 0; i < inserting->partition_count; i++) {
         batch_builder_done(&inserting->builders[i]);
@@ -72,90 +103,112 @@ static void free_inserting(struct inserting *inserting)
     mem_free(inserting->builders);
     mem_free(inserting->batches);
     write_batch_done(&inserting->writes);
+}
+
+/* ---- commits --------------------------------------------------------------------------------- */
+
+/* Respond with the failure that the reply has, and say what is inserted nevertheless. */
+static void fail(struct inserting *inserting)
+{
+    char note[80] = "";
+    if (inserting->rows)
+        (void)snprintf(
+            note, sizeof(note), "\nThe first %" PRIu64 " rows are inserted.", inserting->rows);
+    sql_call_fail_as(inserting->call, &inserting->call->job->reply, note);
     mem_free(inserting);
+}
+
+static void succeed(struct inserting *inserting)
+{
+    const struct sql_reply *reply = &inserting->call->job->reply;
+    const char *rows = inserting->rows == 1 ? "row is" : "rows are";
+    if (reply->skipped)
+        sql_call_say(inserting->call, "%" PRIu64 " %s inserted, and %" PRIu64 " skipped: %.*s",
+            inserting->rows, rows, reply->skipped, (int)reply->message.len,
+            (const char *)reply->message.data);
+    else
+        sql_call_say(inserting->call, "%" PRIu64 " %s inserted.", inserting->rows, rows);
+    mem_free(inserting);
+}
+
+static void continue_inserting(struct inserting *inserting)
+{
+    struct sql_job *job = inserting->call->job;
+    inserting->rows += job->reply.row_count;
+    if (job->reply.more)
+        sql_job_next(job);
+    else
+        succeed(inserting);
 }
 
 static void committed(struct write_batch *writes)
 {
     struct inserting *inserting = container_of(writes, struct inserting, writes);
-    sql_call_say(inserting->call, "%zu row%s inserted.", inserting->rows,
-        inserting->rows == 1 ? " is" : "s are");
-    free_inserting(inserting);
+    free_records(inserting);
+    continue_inserting(inserting);
 }
 
-/* Append all batches in one commit. Returns 0 or an error. */
-static int commit(struct inserting *inserting)
+/* Append the records of the reply in one commit. */
+static void commit(struct inserting *inserting)
 {
+    struct sql_service *service = inserting->service;
+    struct storage *storage = service->broker->storage;
+    struct sql_reply *reply = &inserting->call->job->reply;
     write_batch_init(&inserting->writes, committed);
-    for (int32_t i = 0; i < inserting->partition_count; i++) {
-        struct bytes run;
-        struct batch_view batch;
-        finish_batch(inserting, (size_t)i);
-        run = bytes_of(inserting->batches[i].data, inserting->batches[i].len);
-        while (!inserting->status && batch_next(&run, &batch) == BATCH_OK)
-            write_batch_append(
-                &inserting->writes, inserting->topic->logs[i], bytes_of(batch.data, batch.size));
-    }
-    return inserting->status ? inserting->status
-                             : log_commit(inserting->service->broker->storage, &inserting->writes);
-}
-
-static void insert_rows(struct sql_service *service, struct sql_call *call,
-    const struct sql_statement *statement, struct sql_script *script)
-{
-    const struct sql_relation *relation = script->relations[0];
-    const struct topic *topic = storage_topic(service->broker->storage, relation->topic);
-    struct sql_error error = { 0 };
-    if (!topic) {
-        sql_call_fail(call, 404, "there is no topic %.*s", (int)relation->topic.len,
-            (const char *)relation->topic.data);
+    add_records(inserting, bytes_of(reply->rows.data, reply->rows.len));
+    int r = inserting->status ? inserting->status : log_commit(storage, &inserting->writes);
+    if (r == 0)
+        return;
+    free_records(inserting);
+    if (r == -EAGAIN && !service->stopping) {
+        list_append(&service->inserts, &inserting->link);
         return;
     }
-    struct inserting *inserting = mem_zalloc(1, sizeof(*inserting));
-    *inserting = (struct inserting){ .service = service,
-        .call = call,
-        .topic = topic,
-        .partition_count = topic->log_count,
-        .now_ms = clock_wall_ms(service->broker->platform->clock),
-        .builders = mem_zalloc((size_t)topic->log_count, sizeof(*inserting->builders)),
-        .batches = mem_zalloc((size_t)topic->log_count, sizeof(*inserting->batches)) };
-    for (int32_t i = 0; i < topic->log_count; i++)
-        begin_batch(inserting, &inserting->builders[i]);
-    bool valid =
-        sql_insert_values(script, statement, inserting->now_ms, add_record, inserting, &error);
-    int r = valid ? commit(inserting) : 0;
-    if (valid && r == 0)
-        return; /* the callback `committed` sends the response */
-    if (!valid)
-        sql_call_refuse(call, 400, &error);
+    if (inserting->status == -EMSGSIZE)
+        sql_reply_fail(reply, -ENODATA, "a row is larger than max.message.bytes of its topic");
     else if (r == -EMSGSIZE)
-        sql_call_fail(call, 400, "a row is larger than max.message.bytes of its topic");
+        sql_reply_fail(reply, -ENODATA, SQL_INSERT_TOO_LARGE);
     else
-        sql_call_fail(call, 503, "can't append the records: %s",
-            storage_error_text(service->broker->storage, r));
-    free_inserting(inserting);
+        sql_reply_fail(reply, -EIO, "can't append the records: %s", storage_error_text(storage, r));
+    fail(inserting);
 }
 
-void sql_insert_statement(struct sql_service *service, struct sql_call *call)
+static void use_reply(struct sql_job *job)
 {
-    struct sql_execution *execution = call->execution;
-    struct bytes name = execution->statement->name;
-    struct sql_entry entry;
-    struct out text = { 0 };
-    if (catalog_find(service->broker->storage, name, &entry)) {
-        out_text(&text, entry.declaration);
-        sql_entry_done(&entry);
-    } else if (storage_topic(service->broker->storage, name)) {
-        out_text(&text, "CREATE STREAM ");
-        sql_name_write(&text, name);
-        out_text(&text, " (value VARCHAR) WITH (format = 'raw')");
+    struct inserting *inserting = job->owner;
+    struct sql_reply *reply = &job->reply;
+    struct bytes name = bytes_or_empty(bytes_of(reply->topic.data, reply->topic.len));
+    if (reply->kind != REPLY_RECORDS) {
+        fail(inserting);
+        return;
     }
-    if (!text.len)
-        sql_call_fail(call, 404, "there is no stream, table or topic %.*s", (int)name.len,
-            (const char *)name.data);
-    else if (sql_execution_write(execution, bytes_of(text.data, text.len)))
-        insert_rows(service, call, execution->statement, &execution->script);
-    else /* the statement is executed again when the registry has answered */
-        sql_call_continue(service, call);
-    out_done(&text);
+    inserting->topic = storage_topic(inserting->service->broker->storage, name);
+    if (!inserting->topic) {
+        sql_reply_fail(
+            reply, -ENOENT, "there is no topic %.*s", (int)name.len, (const char *)name.data);
+        fail(inserting);
+    } else if (reply->row_count) {
+        commit(inserting);
+    } else {
+        continue_inserting(inserting);
+    }
+}
+
+void sql_inserts_turn(struct sql_service *service)
+{
+    struct list waiting;
+    list_init(&waiting);
+    list_splice(&waiting, &service->inserts);
+    for (struct list *node; (node = list_pop(&waiting));)
+        use_reply(list_entry(node, struct inserting, link)->call->job);
+}
+
+void sql_insert_records(struct sql_service *service, struct sql_call *call)
+{
+    struct inserting *inserting = mem_zalloc(1, sizeof(*inserting));
+    inserting->service = service;
+    inserting->call = call;
+    call->job->owner = inserting;
+    call->job->done = use_reply;
+    use_reply(call->job);
 }

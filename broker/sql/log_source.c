@@ -3,17 +3,27 @@
 
 #include <errno.h>
 
+#include "broker/sql/catalog.h"
 #include "protocol/base/mem.h"
 #include "protocol/kafka/batch.h"
 
-enum source_kind { SOURCE_OPEN, SOURCE_READ, SOURCE_FIND_TIME, SOURCE_LIST };
+enum source_kind {
+    SOURCE_OPEN,
+    SOURCE_READ,
+    SOURCE_FIND_TIME,
+    SOURCE_LIST,
+    SOURCE_ENTRY,
+    SOURCE_HAS_TOPIC,
+    SOURCE_NAMES
+};
 
 /* A request from a query's thread. */
 struct source_request {
     struct list link;
     struct log_source *source;
     enum source_kind kind;
-    struct bytes topic; /* name of the topic or of the system table */
+    struct bytes topic; /* name of the topic, the system table or the entry */
+    struct buffer_pool *buffers;
     int32_t partition;
     int64_t offset, end, time_ms;
     /* results */
@@ -21,6 +31,9 @@ struct source_request {
     size_t count;
     struct sql_chunk chunk;
     struct out *list;
+    struct sql_entry *entry;
+    void (*offer)(void *user, const char *name);
+    void *user;
     int status;
     /* completion */
     pthread_cond_t finished;
@@ -34,6 +47,7 @@ struct source_request {
 struct released {
     struct list link;
     struct buffer *buffer;
+    struct buffer *copy; /* in the region of the pool, if `buffer` is not; or NULL */
     int64_t *aborted;
 };
 
@@ -70,11 +84,16 @@ static int ask(struct log_source *source, struct source_request *request)
     return await(source, request);
 }
 
+static struct log_source *source_of(void *context)
+{
+    return ((struct log_access *)context)->source;
+}
+
 static int open_topic(
     void *context, struct bytes topic, struct sql_offsets **ret, size_t *ret_count)
 {
     struct source_request request = { .kind = SOURCE_OPEN, .topic = topic };
-    int r = ask(context, &request);
+    int r = ask(source_of(context), &request);
     *ret = request.offsets;
     *ret_count = request.count;
     return r;
@@ -87,15 +106,21 @@ static void *begin_read(
     *request = (struct source_request){
         .kind = SOURCE_READ, .topic = topic, .partition = partition, .offset = offset, .end = end
     };
-    submit(context, request);
+    request->buffers = ((struct log_access *)context)->buffers;
+    submit(source_of(context), request);
     return request;
 }
 
 static int end_read(void *context, void *read, struct sql_chunk *ret)
 {
     struct source_request *request = read;
-    int r = await(context, request);
+    int r = await(source_of(context), request);
+    const struct released *memory = request->chunk.owner;
     *ret = request->chunk;
+    if (memory && memory->copy) {
+        memcpy(memory->copy->data, ret->batches.data, ret->batches.len);
+        ret->batches.data = memory->copy->data;
+    }
     mem_free(request);
     return r;
 }
@@ -108,7 +133,7 @@ static int read_chunk(void *context, struct bytes topic, int32_t partition, int6
 
 static void release_chunk(void *context, struct sql_chunk *chunk)
 {
-    struct log_source *source = context;
+    struct log_source *source = source_of(context);
     struct released *released = chunk->owner;
     if (!released)
         return;
@@ -125,7 +150,7 @@ static int find_time(void *context, struct bytes topic, int32_t partition, int64
         .partition = partition,
         .end = end,
         .time_ms = time_ms };
-    int r = ask(context, &request);
+    int r = ask(source_of(context), &request);
     *ret = request.offset;
     return r;
 }
@@ -133,7 +158,36 @@ static int find_time(void *context, struct bytes topic, int32_t partition, int64
 static int read_list(void *context, struct bytes name, struct out *ret)
 {
     struct source_request request = { .kind = SOURCE_LIST, .topic = name, .list = ret };
-    return ask(context, &request);
+    return ask(source_of(context), &request);
+}
+
+struct sql_source log_access_source(struct log_access *access)
+{
+    return (struct sql_source){ access, open_topic, read_chunk, release_chunk, find_time, read_list,
+        .begin_read = begin_read, .end_read = end_read };
+}
+
+static bool find_entry(void *source, struct bytes name, struct sql_entry *ret)
+{
+    struct source_request request = { .kind = SOURCE_ENTRY, .topic = name, .entry = ret };
+    return ask(source, &request) == 0;
+}
+
+static bool has_topic(void *source, struct bytes name)
+{
+    struct source_request request = { .kind = SOURCE_HAS_TOPIC, .topic = name };
+    return ask(source, &request) == 0;
+}
+
+static void each_name(void *source, void (*offer)(void *user, const char *name), void *user)
+{
+    struct source_request request = { .kind = SOURCE_NAMES, .offer = offer, .user = user };
+    (void)ask(source, &request);
+}
+
+struct sql_catalog log_source_catalog(struct log_source *source)
+{
+    return (struct sql_catalog){ source, find_entry, has_topic, each_name };
 }
 
 /* ---- on the loop's thread -------------------------------------------------------------------- */
@@ -161,6 +215,19 @@ static int get_offsets(struct source_request *request)
     return 0;
 }
 
+/* Return a buffer in the pool's region for a copy of batches that a thread of the work pool has
+ * read, since these can't use the pool. Returns NULL if there is no need or no room. */
+static struct buffer *room_for_copy(struct buffer_pool *pool, const struct buffer *buffer)
+{
+    if (!pool || !pool->region || buffer->pool == pool)
+        return NULL;
+    struct buffer *copy = buffer_create(pool, buffer->len);
+    if (copy && (uintptr_t)copy->data - (uintptr_t)pool->region < pool->region_size)
+        return copy;
+    buffer_unref(copy);
+    return NULL;
+}
+
 static void finish_read(struct source_request *request, int status)
 {
     struct sql_chunk *chunk = &request->chunk;
@@ -176,6 +243,7 @@ static void finish_read(struct source_request *request, int status)
     } else if (buffer) {
         struct released *memory = mem_zalloc(1, sizeof(*memory));
         memory->buffer = buffer;
+        memory->copy = room_for_copy(request->buffers, buffer);
         chunk->owner = memory;
         chunk->batches = buffer_bytes(buffer);
         (void)batch_run_end(chunk->batches, &chunk->end_offset);
@@ -206,6 +274,7 @@ static int start_read(struct source_request *request, struct log *log)
         .end_offset = log->last_stable_offset, /* `end` can be inside of a batch */
         .max_bytes = LOG_SOURCE_READ_BYTES,
         .at_least_one = true,
+        .buffers = request->buffers,
         .done = read_later };
     int r = log_read(request->source->broker->storage, &request->read);
     if (r == 0)
@@ -237,16 +306,30 @@ static int start_find(struct source_request *request, struct log *log)
     return r;
 }
 
+/* Handle a request that needs no disk. */
+static int look_up(struct log_source *source, struct source_request *request)
+{
+    const struct sql_catalog catalog = catalog_of(source->broker->storage);
+    if (request->kind == SOURCE_OPEN)
+        return get_offsets(request);
+    if (request->kind == SOURCE_LIST)
+        return source->list(source->lists, request->topic, request->list);
+    if (request->kind == SOURCE_ENTRY)
+        return catalog.find(catalog.context, request->topic, request->entry) ? 0 : -ENOENT;
+    if (request->kind == SOURCE_HAS_TOPIC)
+        return catalog.has_topic(catalog.context, request->topic) ? 0 : -ENOENT;
+    catalog.each(catalog.context, request->offer, request->user);
+    return 0;
+}
+
 static void start(struct log_source *source, struct source_request *request)
 {
-    const struct topic *topic = storage_topic(source->broker->storage, request->topic);
-    struct log *log = topic ? topic_log(topic, request->partition) : NULL;
-    if (request->kind == SOURCE_OPEN || request->kind == SOURCE_LIST) {
-        finish(request, request->kind == SOURCE_OPEN
-                            ? get_offsets(request)
-                            : source->list(source->lists, request->topic, request->list));
+    if (request->kind != SOURCE_READ && request->kind != SOURCE_FIND_TIME) {
+        finish(request, look_up(source, request));
         return;
     }
+    const struct topic *topic = storage_topic(source->broker->storage, request->topic);
+    struct log *log = topic ? topic_log(topic, request->partition) : NULL;
     int r = !log                           ? -ENOENT
             : request->kind == SOURCE_READ ? start_read(request, log)
                                            : start_find(request, log);
@@ -261,6 +344,7 @@ static void free_released(struct list *released)
     for (struct list *node; (node = list_pop(released));) {
         struct released *memory = list_entry(node, struct released, link);
         buffer_unref(memory->buffer);
+        buffer_unref(memory->copy);
         mem_free(memory->aborted);
         mem_free(memory);
     }
@@ -315,8 +399,8 @@ void log_source_abandon(struct log_source *source)
 void log_source_init(struct log_source *source, struct broker *broker)
 {
     source->broker = broker;
-    source->source = (struct sql_source){ source, open_topic, read_chunk, release_chunk, find_time,
-        read_list, .begin_read = begin_read, .end_read = end_read };
+    source->access.source = source;
+    source->source = log_access_source(&source->access);
     (void)pthread_mutex_init(&source->lock, NULL);
     list_init(&source->requests);
     list_init(&source->released);

@@ -1,6 +1,6 @@
 /*
- * log_source.h - lets ad-hoc queries, which run on threads of their own, read the logs of the
- * broker.
+ * log_source.h - lets ad-hoc queries, which run on threads of their own, read the logs and the
+ * catalog of the broker.
  *
  * Only the loop's thread may use the storage. So a thread puts a request into a list, wakes the
  * loop and waits:
@@ -15,11 +15,21 @@
 
 #include "broker/request/broker.h"
 #include "processors/sql/adhoc/source.h"
+#include "processors/sql/catalog/catalog.h"
 
 enum { LOG_SOURCE_READ_BYTES = 1 << 20 };
 
+/* The context of a struct sql_source. */
+struct log_access {
+    struct log_source *source;
+    struct buffer_pool
+        *buffers; /* a pool with a region, for the record batches; NULL: any memory */
+};
+struct sql_source log_access_source(struct log_access *access);
+
 struct log_source {
-    struct sql_source source;
+    struct sql_source source; /* without a pool */
+    struct log_access access;
     struct broker *broker;
     void (*wake)(void *context);
     void *context;
@@ -34,6 +44,8 @@ struct log_source {
 };
 
 void log_source_init(struct log_source *source, struct broker *broker);
+/* Return the broker's catalog for other threads. After log_source_end it is empty. */
+struct sql_catalog log_source_catalog(struct log_source *source);
 /* Handle the new requests. Call this in each turn of the event loop. */
 void log_source_turn(struct log_source *source);
 /* Refuse all pending and later requests. Call this on the loop's thread. */

@@ -1,25 +1,23 @@
 /*
  * service.h - executes SQL statements for the control API.
  *
- * processors/sql/session/execution.h executes a statement as far as it can; statements.c does the
- * rest. A SELECT gets a cursor (cursor.c), which computes its rows page by page on a thread of its
- * own. A continuous query is a processor; the catalog stores its text and the declaration of its
- * output.
+ * The loop only parses a statement. A worker plans and runs it (job.h), and statements.c makes the
+ * changes that its reply asks for. A SELECT with several pages gets a cursor (cursor.c). A
+ * continuous query is a processor; the catalog stores its text and the declaration of its output.
  */
 #ifndef BROKER_SQL_SERVICE_H
 #define BROKER_SQL_SERVICE_H
 
-#include <stdatomic.h>
-
 #include "broker/sql/catalog.h"
 #include "broker/sql/log_source.h"
 #include "processors/engine/workers.h"
-#include "processors/sql/session/execution.h"
+#include "processors/sql/session/session.h"
 
 enum {
+    SQL_RUNNING_MAX = 8, /* statements in workers, without those of open cursors */
     SQL_CURSORS_MAX = 32,
     SQL_PAGE_ROWS = 1000,
-    SQL_PAGE_BYTES = 1 << 20,
+    SQL_FOLLOW_NAME_SIZE = 40,
     SQL_TIMEOUT_MS = 600000, /* total for all pages of a query, excluding pauses between pages */
     SQL_LEASE_MS = 60000,    /* a cursor is closed after this long without a page request */
     SQL_WAIT_MS = 5000,      /* how long a page of SELECT ... EMIT CHANGES waits for a row */
@@ -33,13 +31,15 @@ struct sql_service {
     struct sql_catalog catalog;
     struct log_source source;
     struct list cursors;
-    struct list renaming; /* statements that wait until a query has caught up: rename.c */
-    size_t cursor_count;
+    struct list renaming;    /* statements that wait until a query has caught up: rename.c */
+    struct list inserts;     /* statements that wait until storage has room: insert.c */
+    struct list queue, jobs; /* struct sql_job: those that wait for a worker, and the others */
+    struct list idle;        /* struct sql_worker */
+    size_t cursor_count, running_count, idle_count;
     uint64_t last_id;
     size_t turn; /* distributes inserted records without a key over the partitions */
     bool stopping;
-    atomic_bool ended; /* a copy of `stopping` that other threads may read */
-    bool manual;       /* clock=manual: time stands still, so a page does not wait for rows */
+    bool manual; /* clock=manual: time stands still, so a page does not wait for rows */
 };
 
 /* A request. It must stay valid until `done` is called. */
@@ -60,7 +60,8 @@ struct sql_call {
     bool gone; /* the client has disconnected: see sql_service_gone */
     /* ---- private ---- */
     size_t end;                      /* offset in `text` at which the next statement begins */
-    struct sql_execution *execution; /* freed with the response; NULL if a cursor has taken it */
+    struct sql_execution *execution; /* only parsed; freed with the response, like `job` */
+    struct sql_job *job; /* NULL if the statement needs no worker, or a cursor has taken it */
 };
 
 /* Initialize the service. Other threads call `wake` to cause a turn of the event loop. */
@@ -87,23 +88,22 @@ bool sql_service_cancel(struct sql_service *service, uint64_t id);
 
 /* Respond with a JSON body. Afterwards the call and its execution are not valid. */
 void sql_call_respond(struct sql_call *call, int status, struct out *body);
-/* Respond with {"error": text} and the position of the error in the statement. */
-void sql_call_refuse(struct sql_call *call, int status, const struct sql_error *error);
 void sql_call_fail(struct sql_call *call, int status, const char *format, ...) PRINTF_LIKE(3, 4);
+/* Respond with the error of a reply, followed by `note`. */
+void sql_call_fail_as(struct sql_call *call, const struct sql_reply *reply, const char *note);
 /* Respond with {"message": text}. */
 void sql_call_say(struct sql_call *call, const char *format, ...) PRINTF_LIKE(2, 3);
 
 /* cursor.c */
-/* Open a cursor for the call's SELECT. If `follow` is not NULL, the cursor reads the results of
- * that temporary query instead, and takes over `follow`. */
-void sql_cursor_open(struct sql_service *service, struct sql_call *call, struct follow *follow);
+/* Respond with the first page of call->job, and open a cursor if there are more. */
+void sql_cursor_open(struct sql_service *service, struct sql_call *call);
+/* Open a cursor that reads the results of a temporary query, and takes over `follow`. */
+void sql_cursor_follow(struct sql_service *service, struct sql_call *call, struct follow *follow);
 /* Continue the cursors that wait for new rows. */
 void sql_cursors_turn(struct sql_service *service);
 void sql_cursors_stop(struct sql_service *service);
 
 /* statements.c */
-/* Take the next step of a call, depending on the state of call->execution. */
-void sql_call_continue(struct sql_service *service, struct sql_call *call);
 /* Start the queries whose processors are missing or outdated after a crash. */
 void sql_queries_start(struct sql_service *service);
 /* Check that the name in a CREATE is unused or may be replaced. If not, respond with an error and
@@ -112,12 +112,12 @@ bool sql_check_name(struct sql_service *service, struct sql_call *call);
 /* Check that no query reads a stream or table. Responds and returns false if one does. */
 bool sql_check_unread(struct sql_service *service, struct sql_call *call, const char *name);
 
-/* fetch.c: run sql_execution_fetch on a thread of its own, and then sql_call_continue. */
-void sql_call_fetch(struct sql_service *service, struct sql_call *call);
-/* create_query.c */
+/* create_query.c: start the query of REPLY_QUERY. */
 void sql_create_query(struct sql_service *service, struct sql_call *call);
-/* insert.c */
-void sql_insert_statement(struct sql_service *service, struct sql_call *call);
+/* insert.c: append the records of REPLY_RECORDS, and of the replies after it. */
+void sql_insert_records(struct sql_service *service, struct sql_call *call);
+/* Try again the commits for which storage had no room. */
+void sql_inserts_turn(struct sql_service *service);
 /* rename.c */
 void sql_rename_statement(struct sql_service *service, struct sql_call *call);
 /* Cancel the rename that `call` waits for. If `call` is NULL, cancel all renames. */

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "broker/sql/follow.h"
+#include "broker/sql/job.h"
 #include "broker/sql/operation.h"
 #include "processors/engine/listing.h"
 #include "processors/sql/catalog/declaration.h"
@@ -75,10 +76,11 @@ static void declare(struct sql_service *service, struct sql_call *call)
     if (!sql_check_name(service, call))
         return;
     const struct sql_execution *execution = call->execution;
+    const struct sql_reply *reply = &call->job->reply;
     struct operation *operation = operation_begin(service, call);
     operation->entry.declaration =
-        copy_text(bytes_of(execution->declaration.data, execution->declaration.len));
-    operation->says_declaration = execution->inferred;
+        copy_text(bytes_of(reply->declaration.data, reply->declaration.len));
+    operation->says_declaration = reply->inferred;
     (void)snprintf(operation->message, sizeof(operation->message), "%s %s is declared.",
         execution->statement->table ? "Table" : "Stream", operation->entry.name);
     operation_create_topic(operation, execution->statement, bytes_of(NULL, 0), store_entry);
@@ -233,65 +235,41 @@ void sql_queries_start(struct sql_service *service)
 
 /* ---- all statements -------------------------------------------------------------------------- */
 
-static void respond_with_error(struct sql_call *call)
+static void respond_with_answer(struct sql_call *call, const struct sql_reply *reply)
 {
-    int status = call->execution->status;
-    const struct sql_error *error = &call->execution->error;
-    if (status == -EINVAL)
-        sql_call_refuse(call, 400, error);
-    else
-        sql_call_fail(call,
-            status == -ENODATA  ? 400
-            : status == -EEXIST ? 409
-                                : 503,
-            "%s", error->text);
-}
-
-static void respond_with_answer(struct sql_call *call)
-{
-    const struct sql_execution *execution = call->execution;
     struct out body = { 0 };
     out_text(&body, "{");
-    if (execution->columns)
-        out_printf(&body, "\"columns\":%s,\"rows\":%.*s,", execution->columns,
-            (int)execution->rows.len, (const char *)execution->rows.data);
+    if (reply->columns.len)
+        out_printf(&body, "\"columns\":%.*s,\"rows\":%.*s,", (int)reply->columns.len,
+            (const char *)reply->columns.data, (int)reply->rows.len,
+            (const char *)reply->rows.data);
     out_text(&body, "\"message\":");
-    json_write_string(
-        &body, bytes_or_empty(bytes_of(execution->message.data, execution->message.len)));
-    out_printf(&body, "%s,\"end\":%zu}", execution->columns ? ",\"next\":null" : "", call->end);
+    json_write_string(&body, bytes_or_empty(bytes_of(reply->message.data, reply->message.len)));
+    out_printf(&body, "%s,\"end\":%zu}", reply->columns.len ? ",\"next\":null" : "", call->end);
     sql_call_respond(call, 200, &body);
 }
 
-/* Execute a statement that needs the broker, so that execution.h could not finish it. */
-static void execute(struct sql_service *service, struct sql_call *call)
+/* Do what the first reply of a worker asks for. */
+static void use_reply(struct sql_job *job)
 {
-    enum sql_statement_kind kind = call->execution->statement->kind;
-    if (kind == STATEMENT_SELECT)
-        sql_follow_open(service, call);
-    else if (kind == STATEMENT_CREATE_AS || kind == STATEMENT_INSERT)
-        sql_create_query(service, call);
-    else if (kind == STATEMENT_INSERT_VALUES)
-        sql_insert_statement(service, call);
-    else if (kind == STATEMENT_RENAME)
-        sql_rename_statement(service, call);
-    else if (kind == STATEMENT_DROP)
-        drop(service, call);
-    else if (kind == STATEMENT_PAUSE || kind == STATEMENT_RESUME)
-        pause_or_resume(service, call);
-    else
-        sql_call_fail(call, 400, "only a script can have this statement");
-}
-
-void sql_call_continue(struct sql_service *service, struct sql_call *call)
-{
-    switch (call->execution->state) {
-    case EXECUTION_FAILED: respond_with_error(call); break;
-    case EXECUTION_ANSWERED: respond_with_answer(call); break;
-    case EXECUTION_SELECT: sql_cursor_open(service, call, NULL); break;
-    case EXECUTION_DECLARED: declare(service, call); break;
-    case EXECUTION_FETCH: sql_call_fetch(service, call); break;
-    case EXECUTION_CALLER:
-    default: execute(service, call);
+    struct sql_service *service = job->service;
+    struct sql_call *call = job->owner;
+    switch (job->reply.kind) {
+    case REPLY_FAILED: sql_call_fail_as(call, &job->reply, ""); break;
+    case REPLY_ANSWER: respond_with_answer(call, &job->reply); break;
+    case REPLY_PAGE: sql_cursor_open(service, call); break;
+    case REPLY_DECLARATION: declare(service, call); break;
+    case REPLY_RECORDS: sql_insert_records(service, call); break;
+    case REPLY_QUERY:
+        if (call->execution->statement->kind == STATEMENT_SELECT)
+            sql_follow_open(service, call);
+        else
+            sql_create_query(service, call);
+        break;
+    case REPLY_NAME_TAKEN:
+        if (sql_check_name(service, call))
+            sql_call_fail(call, 409, "another statement has just dropped this name; try again");
+        break;
     }
 }
 
@@ -299,15 +277,22 @@ void sql_service_execute(struct sql_service *service, struct sql_call *call)
 {
     bool complete;
     call->end = sql_statement_end(call->text, &complete);
-    struct sql_execution *execution = sql_execution_open(bytes_of(call->text.data, call->end));
-    call->execution = execution;
-    sql_execution_resolve(execution, &service->catalog);
-    struct bytes topic = execution->topic;
-    bool fetches_for_create =
-        execution->state == EXECUTION_FETCH && execution->statement->kind != STATEMENT_DESCRIBE;
-    if (topic.data && !storage_topic(service->broker->storage, topic))
-        sql_call_fail(
-            call, 404, "there is no topic %.*s", (int)topic.len, (const char *)topic.data);
-    else if (!fetches_for_create || sql_check_name(service, call))
-        sql_call_continue(service, call);
+    call->execution = sql_execution_open(bytes_of(call->text.data, call->end));
+    if (call->execution->state == EXECUTION_FAILED) {
+        const struct sql_reply failed = { .status = -EINVAL, .error = call->execution->error };
+        sql_call_fail_as(call, &failed, "");
+        return;
+    }
+    /* Statements that plan nothing need no worker, so they never wait for one. */
+    enum sql_statement_kind kind = call->execution->statement->kind;
+    if (kind == STATEMENT_EMPTY)
+        sql_call_say(call, "%s", "");
+    else if (kind == STATEMENT_RENAME)
+        sql_rename_statement(service, call);
+    else if (kind == STATEMENT_DROP)
+        drop(service, call);
+    else if (kind == STATEMENT_PAUSE || kind == STATEMENT_RESUME)
+        pause_or_resume(service, call);
+    else
+        sql_job_start(service, call, use_reply);
 }

@@ -26,13 +26,32 @@ static size_t processor_memory_max(const struct processor *processor)
     return pages > 0 && page_size > 0 ? (size_t)pages / 2 * (size_t)page_size : 0;
 }
 
+/* Load the private copy `path`, or the `text` of a built-in module, in a worker process. */
+static int processor_open_process(struct processor *processor, const char *path, const char *text)
+{
+    const struct worker_process_config config = {
+        .program = processor->owner->config.worker_program,
+        .path = path,
+        .file = processor->file,
+        .memory_max = processor_memory_max(processor),
+        .secrets = processor->owner->secrets,
+        .sql = text || !plugin_is_native(path),
+        .text = text,
+    };
+    int r = worker_process_create(
+        &config, &processor->workers[0].process, processor->reason, sizeof(processor->reason));
+    if (r == 0)
+        processor->module = worker_process_module(processor->workers[0].process);
+    return r;
+}
+
 /* Copy the plugin, and load it in a worker process. */
 static int processor_open_isolated(struct processor *processor, const char *path)
 {
     struct processors *owner = processor->owner;
     const char *program = owner->config.worker_program;
     struct plugin_copy copy;
-    if (program && !*program)
+    if (program && !*program && plugin_is_native(path))
         return processor_refuse(processor,
             "a processor in a file needs the program `millrace`, which is not in PATH; "
             "processors.program can name it");
@@ -40,20 +59,24 @@ static int processor_open_isolated(struct processor *processor, const char *path
         &copy, path, owner->plugin_dir, processor->reason, sizeof(processor->reason));
     if (r)
         return r;
-    const struct worker_process_config config = {
-        .program = program,
-        .path = copy.path,
-        .file = processor->file,
-        .memory_max = processor_memory_max(processor),
-        .secrets = owner->secrets,
-    };
-    r = worker_process_create(
-        &config, &processor->workers[0].process, processor->reason, sizeof(processor->reason));
-    if (r == 0) {
-        processor->module = worker_process_module(processor->workers[0].process);
+    r = processor_open_process(processor, copy.path, NULL);
+    if (r == 0)
         processor->plugin.path = mem_strdup(copy.path);
-    }
     plugin_end_copy(&copy, r == 0);
+    return r;
+}
+
+static int processor_open_builtin(struct processor *processor)
+{
+    const struct processors_config *config = &processor->owner->config;
+    const struct plugin_builtin builtin = { processor->file, config->builtins, processor->config,
+        processor->config_count };
+    const char *text = plugin_builtin_text(&builtin);
+    if (text && config->isolates_sql && !processor->trusted)
+        return processor_open_process(processor, "", text);
+    int r = plugin_open_builtin(
+        &processor->plugin, &builtin, processor->reason, sizeof(processor->reason));
+    processor->module = processor->plugin.module;
     return r;
 }
 
@@ -62,11 +85,7 @@ static void processor_open_run(struct work_job *job)
 {
     struct processor *processor = container_of(job, struct processor, open_job);
     if (plugin_is_builtin(processor->file)) {
-        const struct plugin_builtin builtin = { processor->file, processor->owner->config.builtins,
-            processor->config, processor->config_count };
-        processor->open_status = plugin_open_builtin(
-            &processor->plugin, &builtin, processor->reason, sizeof(processor->reason));
-        processor->module = processor->plugin.module;
+        processor->open_status = processor_open_builtin(processor);
         return;
     }
     const char *dir = processor->owner->plugin_dir;
@@ -77,7 +96,7 @@ static void processor_open_run(struct work_job *job)
         mem_free(path);
         path = mem_strdup(processor->file);
     }
-    if (processor->trusted || !plugin_needs_isolation(path)) {
+    if (processor->trusted || !(plugin_is_native(path) || processor->owner->config.isolates_sql)) {
         processor->open_status = plugin_open(
             &processor->plugin, path, dir, processor->reason, sizeof(processor->reason));
         processor->module = processor->plugin.module;

@@ -11,7 +11,8 @@
  * (STORE_TASK), and the directory `plugins` in the data directory has a copy of each plugin.
  *
  * A plugin runs in a worker process (isolation/worker_process.h), so it can't harm the broker.
- * Built-in modules, and plugins that are loaded as trusted, run on a thread of the broker.
+ * So does SQL. Linked modules, and plugins that are loaded as trusted, run on a thread of the
+ * broker.
  */
 #ifndef PROCESSORS_ENGINE_PROCESSORS_H
 #define PROCESSORS_ENGINE_PROCESSORS_H
@@ -55,6 +56,7 @@ struct processors_config {
     /* The program that runs the worker processes: a path of `millrace`; NULL: this program; "": it
      * is missing, so that plugin files can't be loaded. */
     const char *worker_program;
+    bool isolates_sql; /* SQL runs in worker processes, too; false in simulations */
 };
 
 /* Create the list of processors. `platform`, `storage`, `workers` and what `config` points to

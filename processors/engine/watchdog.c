@@ -45,12 +45,17 @@ static void watch_warn(const struct processor *processor, const struct worker_pr
         process ? "" : ". If it is in an endless loop, only a restart of the broker ends it");
 }
 
+static bool is_stopping(const struct processor *processor)
+{
+    return processor->leaving || processor->state == PROCESSOR_STOPPING ||
+           processor->owner->stopping;
+}
+
 /* End the worker process if the callback has made no progress for too long. */
 static void watch_limit(const struct processor *processor, struct worker_process *process,
     int callback, int64_t idle_ms)
 {
-    bool stopping =
-        processor->leaving || processor->state == PROCESSOR_STOPPING || processor->owner->stopping;
+    bool stopping = is_stopping(processor);
     int64_t limit_ms = stopping ? WATCHDOG_STOP_MS : processor->settings.record_timeout_ms;
     if (callback == CALL_CREATE && !stopping && limit_ms < WATCHDOG_CREATE_MS)
         limit_ms = WATCHDOG_CREATE_MS;
@@ -69,7 +74,9 @@ static void watch_check(
     int callback;
     uint64_t progress = processor_progress(processor, task, &callback);
     int64_t now_ns = watchdog_now_ns(processor->owner);
-    if (progress != watch->seen || (callback == CALL_NONE && !process)) {
+    /* A record must not be skipped because a schema registry does not answer. */
+    bool waits = process && worker_process_waits(process) && !is_stopping(processor);
+    if (progress != watch->seen || waits || (callback == CALL_NONE && !process)) {
         watch->seen = progress;
         watch->since_ns = now_ns;
         return;

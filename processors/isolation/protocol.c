@@ -20,6 +20,9 @@ void message_load_write(const struct message_load *load, struct out *out)
     out_sized_text(out, load->file);
     out_u64(out, load->memory_max);
     out_sized(out, bytes_or_empty(load->secrets));
+    out_u8(out, (uint8_t)load->kind);
+    out_sized_text(out, load->text);
+    out_sized_text(out, MILLRACE_VERSION);
 }
 
 int message_load_read(struct bytes bytes, struct arena *arena, struct message_load *ret)
@@ -32,6 +35,14 @@ int message_load_read(struct bytes bytes, struct arena *arena, struct message_lo
     ret->file = cursor_sized_text(&from, arena);
     ret->memory_max = cursor_i64(&from);
     ret->secrets = cursor_sized(&from);
+    uint8_t kind = cursor_u8(&from);
+    ret->kind = (enum worker_kind)kind;
+    ret->text = cursor_sized_text(&from, arena);
+    struct bytes release = cursor_sized(&from);
+    if (from.bad || kind > WORKER_STATEMENTS)
+        return -EBADMSG;
+    if (kind != WORKER_PLUGIN && !bytes_equal_text(release, MILLRACE_VERSION))
+        return -EPROTO;
     if (ret->secrets.len && ret->secrets.data[ret->secrets.len - 1])
         return -EBADMSG;
     return ret->path && ret->file && ret->memory_max >= 0 ? cursor_end(&from) : -EBADMSG;

@@ -13,6 +13,8 @@
  * Only LOAD and RUN have an answer, and the broker sends nothing while it waits for one. The broker
  * has a proxy of each task: see task/proxy.h.
  *
+ * A worker that LOAD tells to execute statements continues with those of statements/messages.h.
+ *
  * To add a field or a message, raise PROTOCOL_VERSION: both sides refuse any other version. The two
  * sides' versions differ only if an embedding program starts a worker program of another version.
  *
@@ -25,7 +27,7 @@
 #include "processors/task/proxy.h"
 #include "protocol/base/cursor_sized.h"
 
-enum { PROTOCOL_VERSION = 7 };
+enum { PROTOCOL_VERSION = 8 };
 
 enum message_type {
     MESSAGE_LOAD = 1,
@@ -41,15 +43,23 @@ enum message_type {
 
 /* ---- the plugin ------------------------------------------------------------------------------ */
 
+enum worker_kind {
+    WORKER_PLUGIN,
+    WORKER_QUERIES,    /* continuous queries */
+    WORKER_STATEMENTS, /* other SQL statements; it loads no file */
+};
+
 struct message_load {
-    const char *path;     /* the file to load */
+    const char *path;     /* the file to load; "": none */
     const char *file;     /* its name for messages */
     int64_t memory_max;   /* limit in bytes for the memory of the process; 0: none */
     struct bytes secrets; /* paths that the plugin must not read, each with its NUL */
+    enum worker_kind kind;
+    const char *text; /* the text of the built-in module `file`, or NULL */
 };
 void message_load_write(const struct message_load *load, struct out *out);
 /* Decode LOAD. The texts in *ret are in the arena, and ret->secrets points into `bytes`. Returns
- * -EPROTO if the other side has another protocol version. */
+ * -EPROTO if the other side has another protocol version or, for SQL, is another release. */
 int message_load_read(struct bytes bytes, struct arena *arena, struct message_load *ret) MUST_CHECK;
 
 struct message_choose {

@@ -88,14 +88,24 @@ static void set_first_victim(void)
     (void)close(fd);
 }
 
-static void set_limits(int64_t memory_max)
+void sandbox_limit_memory(size_t size)
+{
+    struct rlimit limit;
+    if (SANITIZED || getrlimit(RLIMIT_DATA, &limit) < 0)
+        return;
+    limit.rlim_cur = size < limit.rlim_max ? size : limit.rlim_max;
+    (void)setrlimit(RLIMIT_DATA, &limit);
+}
+
+static void set_limits(const struct message_load *load)
 {
     /* A limit of 1 byte prevents core dumps. A limit of 0 would not, if they are piped to a
      * program: see core(5). */
     set_limit(RLIMIT_CORE, 1);
-    set_limit(RLIMIT_NOFILE, FILES_MAX);
-    if (memory_max && !SANITIZED)
-        set_limit(RLIMIT_DATA, (rlim_t)memory_max);
+    if (load->kind != WORKER_STATEMENTS)
+        set_limit(RLIMIT_NOFILE, FILES_MAX);
+    if (load->memory_max && !SANITIZED)
+        set_limit(RLIMIT_DATA, (rlim_t)load->memory_max);
     set_first_victim();
     errno = 0;
     (void)!nice(NICE);
@@ -232,6 +242,21 @@ static const int allowed[] = {
     CALL(umask),
 };
 
+/* What libcurl and the resolver of glibc need to reach a schema registry. */
+static const int for_network[] = { CALL(socket), CALL(socketpair), CALL(connect), CALL(bind),
+    CALL(shutdown), CALL(getsockname), CALL(getpeername), CALL(setsockopt), CALL(sendto),
+    CALL(sendmmsg), CALL(recvmsg), CALL(recvmmsg) };
+static const int for_temporary_files[] = { CALL(unlink), CALL(unlinkat), CALL(ftruncate),
+    CALL(fallocate), CALL(fsync), CALL(fdatasync), CALL(fchmod), CALL(pwritev) };
+
+static int allow_all(scmp_filter_ctx filter, const int *calls, size_t count)
+{
+    int r = 0;
+    for (size_t i = 0; r == 0 && i < count; i++)
+        r = seccomp_rule_add_array(filter, SCMP_ACT_ALLOW, calls[i], 0, NULL);
+    return r;
+}
+
 /* Allow a call if the argument `index`, masked with `mask`, has this value. */
 static int allow_if(
     scmp_filter_ctx filter, int call, unsigned index, scmp_datum_t mask, scmp_datum_t value)
@@ -261,8 +286,8 @@ static int add_rules(scmp_filter_ctx filter)
         { CALL(prctl), 0, word, PR_GET_NAME },
     };
     int r = seccomp_attr_set(filter, SCMP_FLTATR_ACT_BADARCH, SCMP_ACT_ERRNO(EPERM));
-    for (size_t i = 0; r == 0 && i < ARRAY_COUNT(allowed); i++)
-        r = seccomp_rule_add_array(filter, SCMP_ACT_ALLOW, allowed[i], 0, NULL);
+    if (r == 0)
+        r = allow_all(filter, allowed, ARRAY_COUNT(allowed));
     for (size_t i = 0; r == 0 && i < ARRAY_COUNT(conditional); i++)
         r = allow_if(filter, conditional[i].call, conditional[i].index, conditional[i].mask,
             conditional[i].value);
@@ -271,12 +296,32 @@ static int add_rules(scmp_filter_ctx filter)
     return r;
 }
 
-static int filter_calls(void)
+static int add_sql_rules(scmp_filter_ctx filter, enum worker_kind kind)
+{
+    static const scmp_datum_t new_files[] = { O_CREAT | O_EXCL, O_TMPFILE };
+    int r = allow_all(filter, for_network, ARRAY_COUNT(for_network));
+    if (r == 0)
+        r = allow_if(filter, CALL(ioctl), 1, UINT32_MAX, FIONBIO);
+    if (r || kind != WORKER_STATEMENTS)
+        return r;
+    r = allow_all(filter, for_temporary_files, ARRAY_COUNT(for_temporary_files));
+    for (size_t i = 0; r == 0 && i < ARRAY_COUNT(new_files); i++) {
+        r = allow_if(filter, CALL(open), 1, new_files[i], new_files[i]);
+        if (r == 0)
+            r = allow_if(filter, CALL(openat), 2, new_files[i], new_files[i]);
+    }
+    /* for sandbox_limit_memory: the process 0 is this one */
+    return r ? r : allow_if(filter, CALL(prlimit64), 0, UINT32_MAX, 0);
+}
+
+static int filter_calls(enum worker_kind kind)
 {
     scmp_filter_ctx filter = seccomp_init(SCMP_ACT_ERRNO(EPERM));
     if (!filter)
         return -ENOMEM;
     int r = add_rules(filter);
+    if (r == 0 && kind != WORKER_PLUGIN)
+        r = add_sql_rules(filter, kind);
     if (r == 0)
         r = seccomp_load(filter);
     seccomp_release(filter);
@@ -295,9 +340,10 @@ const char *sandbox_enter(const struct message_load *load, char *missing, size_t
     handle_signals();
     (void)prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0);
     /* Do this before set_limits, so that the rules' descriptors can lie above RLIMIT_NOFILE. */
-    int hidden = landlock_hide(load->secrets, load->path, FILES_MAX);
-    set_limits(load->memory_max);
-    int filtered = filter_calls();
+    int hidden =
+        load->kind == WORKER_PLUGIN ? landlock_hide(load->secrets, load->path, FILES_MAX) : 0;
+    set_limits(load);
+    int filtered = filter_calls(load->kind);
     missing[0] = '\0';
     if (hidden)
         (void)snprintf(missing, size,

@@ -5,6 +5,10 @@
  * start threads. All other system calls fail with EPERM, such as those that write files, open
  * sockets, start programs or send signals.
  *
+ * SQL is Millrace's own code, which the process guards against faults. It can read every file that
+ * the broker can, and connect to schema registries. Statements can also create temporary files, but
+ * not open existing files for writing.
+ *
  * The process ends when the broker ends, even if the plugin is in an endless loop.
  */
 #ifndef PROCESSORS_ISOLATION_SANDBOX_H
@@ -16,5 +20,7 @@
  * apply. Otherwise returns `missing`, filled with a text "without ..." that names the limits that
  * the kernel lacks. The other limits still apply. */
 const char *sandbox_enter(const struct message_load *load, char *missing, size_t size) MUST_CHECK;
+/* Set the memory limit of a process that executes statements, for the next statement. */
+void sandbox_limit_memory(size_t size);
 
 #endif

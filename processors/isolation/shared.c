@@ -58,7 +58,7 @@ static int make_read_only(int *fd)
 int shared_init(struct shared *shared)
 {
     *shared = (struct shared){ .stage_fd = -1, .input_fd = -1 };
-    shared->stage = create("millrace-stage", sizeof(struct task_stage), &shared->stage_fd);
+    shared->stage = create("millrace-stage", sizeof(*shared->stage), &shared->stage_fd);
     if (!shared->stage)
         return -errno;
     uint8_t *input = create("millrace-input", SHARED_INPUT_BYTES, &shared->input_fd);

@@ -18,8 +18,13 @@
 #include "processors/task/task.h"
 #include "protocol/base/buffer.h"
 
+struct shared_stage {
+    struct task_stage task;
+    atomic_bool waiting; /* SQL waits for a schema registry: see scope_waits */
+};
+
 struct shared {
-    struct task_stage *stage;
+    struct shared_stage *stage;
     int stage_fd;
     uint8_t *input; /* NULL: there is none */
     int input_fd;   /* read-only descriptor for the worker process */

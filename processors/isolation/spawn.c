@@ -152,7 +152,7 @@ int spawn_worker(
     return r;
 }
 
-const char *spawn_wait(pid_t pid, char *to, size_t size)
+int spawn_wait(pid_t pid, char *to, size_t size)
 {
     siginfo_t info = { 0 };
     while (waitid(P_PID, (id_t)pid, &info, WEXITED | WNOWAIT) < 0 && errno == EINTR)
@@ -166,7 +166,7 @@ const char *spawn_wait(pid_t pid, char *to, size_t size)
         (void)snprintf(to, size, "was killed by SIGKILL, perhaps because memory ran out");
     else
         (void)snprintf(to, size, "was killed by SIG%s", name ? name : "?");
-    return to;
+    return info.si_pid && info.si_code == CLD_EXITED ? info.si_status : -1;
 }
 
 void spawn_reap(pid_t pid)

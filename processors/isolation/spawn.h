@@ -31,8 +31,9 @@ enum {
 int spawn_worker(const char *program, const char *label, int stage, int input, pid_t *ret_pid,
     int *ret_socket) MUST_CHECK;
 /* Wait until the process has ended, but leave it as a zombie, so that no other process gets its
- * number. Returns a text such as "was killed by SIGSEGV" in `to`. */
-const char *spawn_wait(pid_t pid, char *to, size_t size);
+ * number. Writes a text such as "was killed by SIGSEGV" to `to`. Returns the exit status, or -1 if
+ * there is none. */
+int spawn_wait(pid_t pid, char *to, size_t size);
 /* Reap the zombie that spawn_wait has left. */
 void spawn_reap(pid_t pid);
 

@@ -1,4 +1,4 @@
-/* worker_main.h - the program of a worker process: loads a plugin, and runs the jobs of tasks. */
+/* worker_main.h - the program of a worker process, which runs a plugin or SQL for the broker. */
 #ifndef PROCESSORS_ISOLATION_WORKER_MAIN_H
 #define PROCESSORS_ISOLATION_WORKER_MAIN_H
 

@@ -10,32 +10,23 @@
 
 #include <errno.h>
 #include <poll.h>
-#include <pthread.h>
-#include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <sys/time.h>
-#include <unistd.h>
 
-#include "processors/isolation/channel.h"
+#include "processors/isolation/child.h"
 #include "processors/isolation/declarations.h"
-#include "processors/isolation/protocol.h"
 #include "processors/isolation/query_message.h"
 #include "processors/isolation/result.h"
-#include "processors/isolation/shared.h"
-#include "processors/isolation/spawn.h"
 #include "processors/plugin/module.h"
 #include "protocol/base/mem.h"
-#include "protocol/base/scope.h"
 #include "protocol/text/c_locale.h"
 
 enum {
     TEXT_SIZE = 300,
     ERROR_SIZE = 1024,
     SILENT_CHECKS = 10,         /* checks for progress per silent_ms */
-    LOADED_MAX = 1 << 20,       /* most bytes of declarations, or of an error message */
     DECLARATIONS_MAX = 4 << 20, /* most memory for the declarations */
 };
 
@@ -50,16 +41,11 @@ struct worker_process {
     struct out choice; /* the message CHOOSE */
     bool choice_sent;  /* this process has `choice` */
     char warning[TEXT_SIZE];
-    struct shared shared;
-    int socket;            /* -1: there is no process */
+    struct child child;
     uint64_t first_number; /* number of the first task of this process */
     uint64_t next_number;
     struct out head;              /* the message being sent or received */
     struct compressor compressor; /* to check the record batches of results */
-
-    pthread_mutex_t lock;
-    pid_t pid;           /* protected by `lock`; 0: there is no process */
-    char why[TEXT_SIZE]; /* protected by `lock`: why worker_process_kill has killed the process */
 };
 
 /* ---- the end of a process -------------------------------------------------------------------- */
@@ -75,25 +61,16 @@ static enum task_callback running_callback(const struct task_stage *stage)
 static void end_process(struct worker_process *process, const char *fault, char *to, size_t size)
 {
     char how[TEXT_SIZE];
-    enum task_callback callback = running_callback(process->shared.stage);
+    enum task_callback callback = running_callback(&process->child.shared.stage->task);
     const char *quote = callback == CALL_NONE ? "" : "`";
-    (void)kill(process->pid, SIGKILL); /* no effect on the status of a process that has ended */
-    (void)spawn_wait(process->pid, how, sizeof(how));
-    (void)pthread_mutex_lock(&process->lock);
-    spawn_reap(process->pid);
-    process->pid = 0;
-    if (process->why[0])
-        (void)snprintf(to, size, "%s", process->why);
+    enum child_fate fate = child_end(&process->child, how, sizeof(how));
+    if (fate == CHILD_KILLED)
+        (void)snprintf(to, size, "%s", how);
     else if (fault)
         (void)snprintf(to, size, "its worker process has sent %s", fault);
     else
         (void)snprintf(to, size, "its worker process %s%s%s%s%s", how, *quote ? " in " : "", quote,
             task_callback_name(callback), quote);
-    process->why[0] = '\0';
-    (void)pthread_mutex_unlock(&process->lock);
-    scope_file_closing(process->socket);
-    (void)close(process->socket);
-    process->socket = -1;
 }
 
 /* Return the record that the plugin was processing when the process died. */
@@ -115,7 +92,7 @@ static void lose_task(struct worker_process *process, struct task *task, const c
     task_result_clear(result);
     end_process(process, fault, result->reason, sizeof(result->reason));
     result->status = TASK_LOST;
-    result->failed_at = record_in_hand(process->shared.stage, task);
+    result->failed_at = record_in_hand(&process->child.shared.stage->task, task);
 }
 
 /* ---- the start of a process ------------------------------------------------------------------ */
@@ -138,29 +115,17 @@ static int refuse(
     return -ENOEXEC;
 }
 
-static void limit_wait(const struct worker_process *process, int ms)
-{
-    struct timeval limit = { ms / 1000, ms % 1000 * 1000 };
-    (void)setsockopt(process->socket, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit));
-}
-
-/* Send LOAD and wait for the answer, which is then in process->head. */
+/* Start the process, send LOAD and wait for the answer, which is then in process->head. */
 static int load_plugin(struct worker_process *process, struct channel_header *ret)
 {
     struct out secrets = { 0 };
     if (process->config.secrets)
         secret_paths_write(process->config.secrets, &secrets);
     struct message_load load = { process->config.path, process->config.file,
-        (int64_t)process->config.memory_max, bytes_of(secrets.data, secrets.len) };
-    process->head.len = 0;
-    message_load_write(&load, &process->head);
+        (int64_t)process->config.memory_max, bytes_of(secrets.data, secrets.len),
+        process->config.sql ? WORKER_QUERIES : WORKER_PLUGIN, process->config.text };
+    int r = child_start(&process->child, &load, process->config.load_ms, ret, &process->head);
     out_done(&secrets);
-    int r = channel_send(process->socket, MESSAGE_LOAD, head_bytes(process), bytes_of(NULL, 0));
-    if (r)
-        return r;
-    limit_wait(process, process->config.load_ms);
-    r = channel_receive(process->socket, ret, &process->head, LOADED_MAX);
-    limit_wait(process, 0);
     return r;
 }
 
@@ -193,6 +158,11 @@ static int load_failed(struct worker_process *process, int status, char *error, 
 {
     char text[TEXT_SIZE];
     end_process(process, NULL, text, sizeof(text));
+    if (process->config.sql && status == -EAGAIN)
+        return refuse(
+            process, error, size, "planning it takes longer than %d ms", process->config.load_ms);
+    if (process->config.sql)
+        return refuse(process, error, size, "while it was planned, %s", text);
     if (status == -EAGAIN)
         return refuse(process, error, size,
             "loading it takes longer than %d ms: check whether a constructor blocks",
@@ -203,30 +173,34 @@ static int load_failed(struct worker_process *process, int status, char *error, 
         text);
 }
 
+/* Report the reason that the process has sent. An error in SQL names its file itself. */
+static int load_refused(const struct worker_process *process, char *error, size_t size)
+{
+    int len = (int)process->head.len;
+    const char *text = (const char *)bytes_or_empty(head_bytes(process)).data;
+    if (!process->config.sql)
+        return refuse(process, error, size, "%.*s", len, text);
+    (void)snprintf(error, size, "%.*s", len, text);
+    return -EINVAL;
+}
+
 static int start_process(struct worker_process *process, char *error, size_t size)
 {
-    const char *program = process->config.program ? process->config.program : "/proc/self/exe";
-    pid_t pid;
-    int r = spawn_worker(program, process->config.file, process->shared.stage_fd,
-        process->shared.input_fd, &pid, &process->socket);
-    if (r)
-        return refuse(process, error, size, "can't start a worker process: %s", c_strerror(-r));
-    (void)pthread_mutex_lock(&process->lock);
-    process->pid = pid;
-    (void)pthread_mutex_unlock(&process->lock);
-    atomic_store_explicit(&process->shared.stage->running, CALL_NONE, memory_order_relaxed);
-    process->shared.stage->batch.next = 0;
+    atomic_store_explicit(
+        &process->child.shared.stage->task.running, CALL_NONE, memory_order_relaxed);
+    process->child.shared.stage->task.batch.next = 0;
     process->first_number = process->next_number;
     process->choice_sent = false;
     struct channel_header header;
-    r = load_plugin(process, &header);
+    int r = load_plugin(process, &header);
+    if (r && process->child.socket < 0)
+        return refuse(process, error, size, "can't start a worker process: %s", c_strerror(-r));
     if (r)
         return load_failed(process, r, error, size);
     if (header.type == MESSAGE_LOADED && header.data_len == 0)
         r = keep_declarations(process, error, size);
     else
-        r = refuse(process, error, size, "%.*s", (int)process->head.len,
-            process->head.data ? (const char *)process->head.data : "");
+        r = load_refused(process, error, size);
     if (r) {
         char text[TEXT_SIZE];
         end_process(process, NULL, text, sizeof(text));
@@ -245,16 +219,15 @@ static int allocate(const struct worker_process_config *config, struct worker_pr
     process->config.program = config->program ? mem_strdup(config->program) : NULL;
     process->config.path = mem_strdup(config->path);
     process->config.file = mem_strdup(config->file);
+    process->config.text = config->text ? mem_strdup(config->text) : NULL;
     if (!config->load_ms)
-        process->config.load_ms = WORKER_PROCESS_LOAD_MS;
+        process->config.load_ms = config->sql ? WORKER_PROCESS_PLAN_MS : WORKER_PROCESS_LOAD_MS;
     if (!config->silent_ms)
         process->config.silent_ms = WORKER_PROCESS_SILENT_MS;
-    process->socket = -1;
     process->next_number = 1;
     arena_init(&process->declarations, DECLARATIONS_MAX);
     compressor_init(&process->compressor);
-    (void)pthread_mutex_init(&process->lock, NULL);
-    return shared_init(&process->shared);
+    return child_init(&process->child, process->config.program);
 }
 
 int worker_process_create(const struct worker_process_config *config, struct worker_process **ret,
@@ -302,10 +275,9 @@ void worker_process_destroy(struct worker_process *process)
     char text[TEXT_SIZE];
     if (!process)
         return;
-    if (process->socket >= 0)
+    if (process->child.socket >= 0)
         end_process(process, NULL, text, sizeof(text));
-    shared_done(&process->shared);
-    (void)pthread_mutex_destroy(&process->lock);
+    child_done(&process->child);
     arena_done(&process->declarations);
     compressor_done(&process->compressor);
     out_done(&process->loaded);
@@ -314,6 +286,7 @@ void worker_process_destroy(struct worker_process *process)
     free_text(process->config.program);
     free_text(process->config.path);
     free_text(process->config.file);
+    free_text(process->config.text);
     mem_free(process);
 }
 
@@ -324,17 +297,17 @@ const mr_module *worker_process_module(const struct worker_process *process)
 
 const char *worker_process_warning(const struct worker_process *process)
 {
-    return process->warning[0] ? process->warning : NULL;
+    return process->warning[0] && !process->config.sql ? process->warning : NULL;
 }
 
 struct buffer_pool *worker_process_buffers(struct worker_process *process)
 {
-    return &process->shared.buffers;
+    return &process->child.shared.buffers;
 }
 
 void worker_process_trim(struct worker_process *process)
 {
-    shared_trim(&process->shared);
+    shared_trim(&process->child.shared);
 }
 
 void worker_process_choose(struct worker_process *process, const char *declared_name,
@@ -350,17 +323,15 @@ void worker_process_choose(struct worker_process *process, const char *declared_
 
 static int send_head(const struct worker_process *process, enum message_type type)
 {
-    return channel_send(process->socket, type, head_bytes(process), bytes_of(NULL, 0));
+    return channel_send(process->child.socket, type, head_bytes(process), bytes_of(NULL, 0));
 }
 
 /* End the process if it has died, or was killed, while it had no job. */
 static void check_idle_process(struct worker_process *process)
 {
     char byte, text[TEXT_SIZE];
-    (void)pthread_mutex_lock(&process->lock);
-    bool killed = process->why[0];
-    (void)pthread_mutex_unlock(&process->lock);
-    ssize_t n = recv(process->socket, &byte, 1, MSG_PEEK | MSG_DONTWAIT);
+    bool killed = child_is_killed(&process->child);
+    ssize_t n = recv(process->child.socket, &byte, 1, MSG_PEEK | MSG_DONTWAIT);
     if (killed || n == 0 || (n < 0 && errno != EAGAIN && errno != EINTR))
         end_process(process, NULL, text, sizeof(text));
 }
@@ -370,15 +341,16 @@ static void check_idle_process(struct worker_process *process)
 static int open_task(struct worker_process *process, struct task *task)
 {
     struct task_result *result = task_edit_result(task);
-    if (process->socket >= 0)
+    if (process->child.socket >= 0)
         check_idle_process(process);
-    int r =
-        process->socket >= 0 ? 0 : start_process(process, result->reason, sizeof(result->reason));
+    int r = process->child.socket >= 0
+                ? 0
+                : start_process(process, result->reason, sizeof(result->reason));
     if (r)
         return r;
     /* If sending fails, the process has died. Then waiting for the result fails, too. */
     if (!process->choice_sent)
-        (void)!channel_send(process->socket, MESSAGE_CHOOSE,
+        (void)!channel_send(process->child.socket, MESSAGE_CHOOSE,
             bytes_of(process->choice.data, process->choice.len), bytes_of(NULL, 0));
     process->choice_sent = true;
     task_set_remote(task, process->next_number++);
@@ -395,9 +367,9 @@ static int send_chunks(struct worker_process *process, struct task *task, bool s
     int r = 0;
     while (r == 0 && input_reader_send(reader, &chunk)) {
         process->head.len = 0;
-        int64_t place = shared_place(&process->shared, chunk.batches);
+        int64_t place = shared_place(&process->child.shared, chunk.batches);
         message_chunk_write(task, store, index, &chunk, place, &process->head);
-        r = channel_send(process->socket, MESSAGE_CHUNK, head_bytes(process),
+        r = channel_send(process->child.socket, MESSAGE_CHUNK, head_bytes(process),
             place < 0 ? chunk.batches : bytes_of(NULL, 0));
     }
     return r;
@@ -419,7 +391,7 @@ static int send_job(struct worker_process *process, struct task *task, enum task
 /* Wait until the process answers or ends. Kill it if it is silent for too long. */
 static void wait_for_answer(struct worker_process *process)
 {
-    struct pollfd ready = { .fd = process->socket, .events = POLLIN };
+    struct pollfd ready = { .fd = process->child.socket, .events = POLLIN };
     int limit_ms = process->config.silent_ms;
     uint64_t seen = 0;
     for (int silent = 0; poll(&ready, 1, limit_ms / SILENT_CHECKS) <= 0;) {
@@ -441,14 +413,15 @@ static int receive_result(
     struct channel_header header;
     *ret_fault = "a message that is too long";
     wait_for_answer(process);
-    int r = channel_receive(process->socket, &header, &process->head, result_head_max(result));
+    int r =
+        channel_receive(process->child.socket, &header, &process->head, result_head_max(result));
     if (r == 0 && header.data_len > RESULT_DATA_MAX)
         r = -EBADMSG;
     if (r == 0)
         r = out_reserve(&result->sealed, header.data_len);
     if (r == 0)
         r = channel_receive_data(
-            process->socket, out_add(&result->sealed, header.data_len), header.data_len);
+            process->child.socket, out_add(&result->sealed, header.data_len), header.data_len);
     if (r)
         return r;
     if (header.type != MESSAGE_RESULT)
@@ -468,8 +441,9 @@ void worker_process_run(struct worker_process *process, struct task *task, enum 
     task_result_clear(result);
     if ((!number || number == CLOSED) && job == TASK_END)
         return;
-    bool lost = number ? number == CLOSED || process->socket < 0 || number < process->first_number
-                       : open_task(process, task) != 0;
+    bool lost =
+        number ? number == CLOSED || process->child.socket < 0 || number < process->first_number
+               : open_task(process, task) != 0;
     if (lost) {
         result->status = TASK_LOST;
         return;
@@ -488,15 +462,17 @@ void worker_process_run(struct worker_process *process, struct task *task, enum 
 
 void worker_process_kill(struct worker_process *process, const char *why)
 {
-    (void)pthread_mutex_lock(&process->lock);
-    if (process->pid && kill(process->pid, SIGKILL) == 0)
-        (void)snprintf(process->why, sizeof(process->why), "%s", why);
-    (void)pthread_mutex_unlock(&process->lock);
+    child_kill(&process->child, why);
+}
+
+bool worker_process_waits(const struct worker_process *process)
+{
+    return process->config.sql && atomic_load(&process->child.shared.stage->waiting);
 }
 
 uint64_t worker_process_progress(
     const struct worker_process *process, enum task_callback *ret_running)
 {
-    *ret_running = running_callback(process->shared.stage);
-    return atomic_load_explicit(&process->shared.stage->progress, memory_order_relaxed);
+    *ret_running = running_callback(&process->child.shared.stage->task);
+    return atomic_load_explicit(&process->child.shared.stage->task.progress, memory_order_relaxed);
 }

@@ -28,7 +28,11 @@
 #include "processors/task/task.h"
 #include "protocol/base/check.h"
 
-enum { WORKER_PROCESS_LOAD_MS = 5000, WORKER_PROCESS_SILENT_MS = 60000 };
+enum {
+    WORKER_PROCESS_LOAD_MS = 5000,
+    WORKER_PROCESS_PLAN_MS = 30000, /* the same for SQL */
+    WORKER_PROCESS_SILENT_MS = 60000,
+};
 
 struct worker_process_config {
     /* The program millrace; NULL: this program. (It is started as /proc/self/exe. This is the same
@@ -43,6 +47,9 @@ struct worker_process_config {
      * the caller. */
     int silent_ms;
     const struct secret_paths *secrets; /* must outlive the process; NULL: none */
+    /* The module is SQL. Then a thread stands in for a program that is missing: see child.h. */
+    bool sql;
+    const char *text; /* of the built-in module `file`, whose `path` is ""; otherwise NULL */
 };
 
 struct worker_process;
@@ -87,6 +94,8 @@ void worker_process_run(struct worker_process *process, struct task *task, enum 
 /* Kill the process. A running job then returns TASK_LOST with the reason `why`. Any thread may call
  * this. */
 void worker_process_kill(struct worker_process *process, const char *why);
+/* Return whether SQL waits for a schema registry. Any thread may call this. */
+bool worker_process_waits(const struct worker_process *process);
 /* Return a number that rises with each record and callback, and set *ret_running to the running
  * callback. Any thread may call this. */
 uint64_t worker_process_progress(

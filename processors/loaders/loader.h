@@ -21,11 +21,11 @@ struct loader_result {
 
 struct loader {
     const char *suffix; /* file name suffix, without the dot; case does not matter */
-    /* The loader's plugins are native code that can crash or make system calls, so they run in a
-     * worker process. A trusted plugin runs in the broker, after a trial in a child process. */
-    bool needs_isolation;
+    /* The loader's plugins are native code that can make system calls, so they get the strictest
+     * sandbox. A trusted plugin runs in the broker, after a trial in a child process. */
+    bool native;
     /* If `setting` is not NULL, the file name "builtin:<suffix>" loads the text of that setting.
-     * Allowed only for a loader that has open_text and needs no isolation. */
+     * Allowed only for a loader that has open_text and is not native. */
     const char *setting, *setting_help;
     /* Check a file's content without running it. Returns an error text or NULL. May be NULL. */
     const char *(*fault)(struct bytes content);

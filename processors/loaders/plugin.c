@@ -6,7 +6,7 @@
  *  - Write the content to dir/<128-bit XXH3 hash>.<suffix>, first under a temporary name. There are
  *    two reasons for this copy: if a mapped file is overwritten, an access can raise SIGBUS; and
  *    for a path that is already open, dlopen returns the old handle.
- *  - If the loader needs isolation, try to load the copy in a child process. If the dynamic linker,
+ *  - If the code is native, try to load the copy in a child process. If the dynamic linker,
  *    a constructor or module_copy crashes, only the child dies. A child that hangs is killed after
  *    PLUGIN_TRY_MS.
  *  - Sync the file, rename it, and load it in this process.
@@ -79,9 +79,9 @@ static const struct loader *find_loader(const char *file)
     return loaders[0];
 }
 
-bool plugin_needs_isolation(const char *file)
+bool plugin_is_native(const char *file)
 {
-    return find_loader(file)->needs_isolation;
+    return find_loader(file)->native;
 }
 
 /* ---- reading the file ------------------------------------------------------------------------ */
@@ -237,13 +237,32 @@ bool plugin_is_builtin(const char *file)
     return strncmp(file, BUILTIN, strlen(BUILTIN)) == 0;
 }
 
+/* Return the loader that makes a built-in module, or NULL if the module is linked. */
+static const struct loader *builtin_loader(const char *file)
+{
+    for (size_t i = 0; plugin_is_builtin(file) && i < ARRAY_COUNT(loaders); i++) {
+        if (loaders[i]->setting && strcmp(loaders[i]->suffix, file + strlen(BUILTIN)) == 0)
+            return loaders[i];
+    }
+    return NULL;
+}
+
+const char *plugin_builtin_text(const struct plugin_builtin *builtin)
+{
+    const struct loader *loader = builtin_loader(builtin->file);
+    for (size_t i = builtin->setting_count; loader && i-- > 0;) {
+        if (strcmp(builtin->settings[i].key, loader->setting) == 0)
+            return builtin->settings[i].value;
+    }
+    return NULL;
+}
+
 static int open_setting(
     const struct loader *loader, const struct plugin_builtin *builtin, struct loader_result *result)
 {
-    for (size_t i = builtin->setting_count; i-- > 0;) {
-        if (strcmp(builtin->settings[i].key, loader->setting) == 0)
-            return loader->open_text(bytes_text(builtin->settings[i].value), result);
-    }
+    const char *text = plugin_builtin_text(builtin);
+    if (text)
+        return loader->open_text(bytes_text(text), result);
     (void)snprintf(result->error, sizeof(result->error), "%s needs the setting %s, %s",
         builtin->file, loader->setting, loader->setting_help);
     return -EINVAL;
@@ -265,12 +284,8 @@ int plugin_open_builtin(
     struct plugin *plugin, const struct plugin_builtin *builtin, char *error, size_t error_size)
 {
     const char *name = builtin->file + strlen(BUILTIN);
-    const struct loader *loader = NULL;
+    const struct loader *loader = builtin_loader(builtin->file);
     struct loader_result result = { 0 };
-    for (size_t i = 0; i < ARRAY_COUNT(loaders); i++) {
-        if (loaders[i]->setting && strcmp(loaders[i]->suffix, name) == 0)
-            loader = loaders[i];
-    }
     int r = loader ? open_setting(loader, builtin, &result)
                    : find_linked(builtin->modules, name, &result);
     r = plugin_use(plugin, loader, &result, r);
@@ -279,6 +294,15 @@ int plugin_open_builtin(
         plugin_close(plugin);
     }
     return r;
+}
+
+int plugin_open_text(
+    struct plugin *plugin, const char *file, const char *text, char *error, size_t error_size)
+{
+    const struct loader *loader = builtin_loader(file);
+    const struct setting setting = { loader ? loader->setting : "", text };
+    const struct plugin_builtin builtin = { file, NULL, &setting, 1 };
+    return plugin_open_builtin(plugin, &builtin, error, error_size);
 }
 
 /* ---- trying it in a child process ------------------------------------------------------------ */
@@ -436,8 +460,8 @@ int plugin_open(
     if (r == 0) {
         made.path = plugin_copy_path(dir, report.loader, &content);
         int try_ms = plugin->try_ms ? plugin->try_ms : PLUGIN_TRY_MS;
-        r = plugin_write_copy(&report, dir, made.path, &content,
-            report.loader->needs_isolation ? try_ms : 0, &created);
+        r = plugin_write_copy(
+            &report, dir, made.path, &content, report.loader->native ? try_ms : 0, &created);
     }
     if (r == 0)
         r = plugin_load_copy(&report, made.path, &made);

@@ -30,8 +30,8 @@ struct plugin {
     char *path;   /* path of the private copy, or NULL */
 };
 
-/* Return whether a file of this name must run in a worker process, unless it is trusted. */
-bool plugin_needs_isolation(const char *file);
+/* Return whether a file of this name has native code, as opposed to SQL. */
+bool plugin_is_native(const char *file);
 
 /* A module without a file, named "builtin:NAME". It is linked into the program, or a loader makes
  * it from the text of a setting. */
@@ -42,6 +42,11 @@ struct plugin_builtin {
     size_t setting_count;
 };
 bool plugin_is_builtin(const char *file);
+/* Return the text from which a loader makes the module, or NULL if there is none. */
+const char *plugin_builtin_text(const struct plugin_builtin *builtin);
+/* Open the built-in module `file` from such a text, as plugin_open_builtin does. */
+int plugin_open_text(struct plugin *plugin, const char *file, const char *text, char *error,
+    size_t error_size) MUST_CHECK;
 /* Open a built-in module into a zeroed `plugin`. Returns 0, or -errno with a message in `error`. */
 int plugin_open_builtin(struct plugin *plugin, const struct plugin_builtin *builtin, char *error,
     size_t error_size) MUST_CHECK;

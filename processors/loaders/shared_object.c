@@ -115,7 +115,7 @@ static void close_object(void *handle)
 
 const struct loader shared_object_loader = {
     .suffix = "so",
-    .needs_isolation = true,
+    .native = true,
     .fault = elf_fault,
     .open_file = open_object,
     .close = close_object,

@@ -5,6 +5,8 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "protocol/base/scope.h"
+
 /* From curl/curl.h: these numbers are part of the ABI of libcurl.so.4 and never change. */
 enum {
     CURLOPT_POSTFIELDSIZE = 60,
@@ -128,7 +130,9 @@ int http_client_send(
     (void)client->easy_setopt(handle, CURLOPT_XFERINFODATA, request);
     if (request->sent.data)
         set_sent(client, handle, request, &headers);
+    scope_waits(true);
     int code = client->easy_perform(handle);
+    scope_waits(false);
     if (!code)
         code = client->easy_getinfo(handle, CURLINFO_RESPONSE_CODE, &request->code);
     client->easy_cleanup(handle);

@@ -192,6 +192,7 @@ unit_tests = {
   'broker/shares/handle_shares': [client_dep],
   'broker/shares/share_group': [broker_dep],
   'broker/shares/share_partition': [broker_dep],
+  'broker/sql/embedded_limits': [broker_dep, library_headers_dep],
   'broker/sql/statements': [broker_dep, library_headers_dep],
   'broker/tls/keystore': [broker_dep],
   'broker/tls/principal_rules': [broker_dep],

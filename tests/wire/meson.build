@@ -63,6 +63,7 @@ client_tests = {
   'processors/process_test': 300,
   'processors/sql': 300,
   'processors/sql_registry': 300,
+  'processors/sql_workers': 300,
   'security/access': 300,
   'security/delegation_tokens': 300,
   'security/hidden_secrets': 300,
@@ -76,7 +77,7 @@ client_tests = {
 }
 # These reach the code that only a real process runs: sockets, TLS, the control API, worker processes. So tools/check
 # also runs them with sanitizers, as the long level does with all tests.
-sanitized_tests = ['file_ranges', 'login', 'process', 'sql', 'tls_stores']
+sanitized_tests = ['file_ranges', 'login', 'process', 'sql', 'sql_workers', 'tls_stores']
 foreach path, seconds : client_tests
   name = fs.name(path)
   test(name, python, args: files(path + '.py'), suite: name in sanitized_tests ? ['wire', 'sanitized'] : ['wire'],

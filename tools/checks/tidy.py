@@ -29,6 +29,7 @@ ORDER = {
     "processors/include": ["millrace"],
     "processors/state": [".", "tables", "windows"],
     "processors/sql": ["time", "language", "functions", "rows", "catalog", "live", "adhoc", "session"],
+    "processors/isolation": [". statements"],
     "processors/engine": [". runner rescale"],
     "broker": ["include", "config", "request", "persistence", "authentication", "authorization", "quotas",
                "transactions", "groups", "records", "shares", "internal_topics", "topics", "sql", "tls", "network",

@@ -8,6 +8,7 @@
 #include "processors/sql/language/words.h"
 #include "processors/sql/rows/encode.h"
 #include "processors/sql/rows/writer.h"
+#include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
 
 struct inserting {
@@ -20,6 +21,11 @@ struct inserting {
     struct sql_value *values;
     struct sql_encoder *encoder;
     struct out key, value;
+};
+
+struct sql_inserter {
+    struct inserting inserting;
+    size_t rows;
 };
 
 static bool refuse(struct inserting *inserting, struct sql_place place, const char *text)
@@ -112,29 +118,55 @@ static bool write_key(struct inserting *inserting, struct sql_place place, struc
            refuse(inserting, place, "the primary key of a table can't be NULL");
 }
 
-static bool insert_row(struct inserting *inserting, struct sql_expr **row, struct sql_inserted *ret)
+static void clear_row(struct inserting *inserting)
 {
-    const struct sql_relation *relation = inserting->relation;
-    uint32_t ts = sql_pseudo_column(relation, PSEUDO_TS);
-    char error[200] = "";
     sql_scratch_reset(&inserting->frame.scratch);
-    for (size_t i = 0; i < relation->column_count + PSEUDO_COUNT; i++)
+    for (size_t i = 0; i < inserting->relation->column_count + PSEUDO_COUNT; i++)
         inserting->values[i] = value_null();
-    for (size_t i = 0; i < inserting->width; i++) {
-        if (!compute(inserting, row[i], inserting->targets[i]))
-            return false;
-    }
-    if (!write_key(inserting, row[0]->place, &ret->key))
+}
+
+/* Make the record of inserting->values. An error is shown at `place`. */
+static bool write_row(struct inserting *inserting, struct sql_place place, struct sql_inserted *ret)
+{
+    uint32_t ts = sql_pseudo_column(inserting->relation, PSEUDO_TS);
+    char error[200] = "";
+    if (!write_key(inserting, place, &ret->key))
         return false;
     inserting->value.len = 0;
     int r =
         sql_encode(inserting->encoder, inserting->values, &inserting->value, error, sizeof(error));
     if (r < 0)
-        return refuse(inserting, row[0]->place, *error ? error : c_strerror(-r));
+        return refuse(inserting, place, *error ? error : c_strerror(-r));
     struct bytes value = bytes_of(inserting->value.data, inserting->value.len);
     ret->value = r == 1 ? bytes_of(NULL, 0) : bytes_or_empty(value);
     ret->ts = value_is_null(inserting->values[ts]) ? INT64_MIN : inserting->values[ts].i;
     return true;
+}
+
+/* Prepare for rows of inserting->width values. Call `end` also after an error. */
+static bool begin(struct inserting *inserting, struct sql_script *script, int64_t now_ms)
+{
+    const struct sql_relation *relation = inserting->relation = script->relations[0];
+    struct sql_place place = inserting->statement->name_place;
+    char reason[SQL_ERROR_SIZE] = "";
+    inserting->frame.now_ms = now_ms;
+    inserting->values = sql_new(
+        &script->arena, (relation->column_count + PSEUDO_COUNT) * sizeof(*inserting->values));
+    if (!find_targets(inserting, &script->arena) ||
+        !sql_encoder_check(
+            relation, relation->columns, relation->column_count, place, inserting->error))
+        return false;
+    inserting->encoder = sql_encoder_create(relation, relation->columns, relation->column_count);
+    return !sql_encoder_open(inserting->encoder, reason, sizeof(reason)) ||
+           refuse(inserting, place, reason);
+}
+
+static void end(struct inserting *inserting)
+{
+    sql_encoder_destroy(inserting->encoder);
+    sql_frame_done(&inserting->frame);
+    out_done(&inserting->key);
+    out_done(&inserting->value);
 }
 
 bool sql_insert_values(struct sql_script *script, const struct sql_statement *statement,
@@ -142,33 +174,79 @@ bool sql_insert_values(struct sql_script *script, const struct sql_statement *st
     struct sql_error *error)
 {
     const struct sql_names names = sql_script_names(script);
-    const struct sql_relation *relation = script->relations[0];
     struct sql_query *query = statement->query;
-    struct inserting inserting = { .relation = relation, .statement = statement, .error = error };
+    struct inserting inserting = { .statement = statement, .error = error };
     if (sql_bind(&script->arena, query, &names, &script->prepared, error))
         return false;
     inserting.width = query->value_count / query->row_count;
-    inserting.frame.now_ms = now_ms;
-    inserting.values = sql_new(
-        &script->arena, (relation->column_count + PSEUDO_COUNT) * sizeof(*inserting.values));
-    bool valid = find_targets(&inserting, &script->arena) &&
-                 sql_encoder_check(relation, relation->columns, relation->column_count,
-                     statement->name_place, error);
-    if (valid) {
-        char reason[SQL_ERROR_SIZE] = "";
-        inserting.encoder = sql_encoder_create(relation, relation->columns, relation->column_count);
-        valid = !sql_encoder_open(inserting.encoder, reason, sizeof(reason)) ||
-                refuse(&inserting, statement->name_place, reason);
-    }
+    bool valid = begin(&inserting, script, now_ms);
     for (size_t i = 0; i < query->row_count && valid; i++) {
+        struct sql_expr **row = &query->values[i * inserting.width];
         struct sql_inserted record;
-        valid = insert_row(&inserting, &query->values[i * inserting.width], &record);
+        clear_row(&inserting);
+        for (size_t j = 0; j < inserting.width && valid; j++)
+            valid = compute(&inserting, row[j], inserting.targets[j]);
+        valid = valid && write_row(&inserting, row[0]->place, &record);
         if (valid)
             each(context, &record);
     }
-    sql_encoder_destroy(inserting.encoder);
-    sql_frame_done(&inserting.frame);
-    out_done(&inserting.key);
-    out_done(&inserting.value);
+    end(&inserting);
     return valid;
+}
+
+/* ---- the rows of a SELECT -------------------------------------------------------------------- */
+
+struct sql_inserter *sql_inserter_open(struct sql_script *script,
+    const struct sql_statement *statement, int64_t now_ms, struct sql_error *error)
+{
+    const struct sql_query *query = statement->query;
+    struct sql_inserter *inserter = mem_zalloc(1, sizeof(*inserter));
+    struct inserting *inserting = &inserter->inserting;
+    *inserting =
+        (struct inserting){ .statement = statement, .error = error, .width = query->column_count };
+    bool valid = begin(inserting, script, now_ms);
+    for (size_t i = 0; valid && i < query->column_count; i++) {
+        const struct sql_column *from = &query->columns[i];
+        const struct sql_column *to = &inserting->relation->columns[inserting->targets[i]];
+        valid = from->type.kind == SQL_NULL || sql_can_convert(from->type, to->type);
+        if (!valid)
+            sql_fail(error, query->place.at, query->place.end,
+                "column %zu of the result can't be converted to the type of %.*s", i + 1,
+                (int)to->name.len, (const char *)to->name.data);
+    }
+    if (valid)
+        return inserter;
+    sql_inserter_close(inserter);
+    return NULL;
+}
+
+bool sql_inserter_row(
+    struct sql_inserter *inserter, const struct sql_value *values, struct sql_inserted *ret)
+{
+    struct inserting *inserting = &inserter->inserting;
+    const struct sql_query *query = inserting->statement->query;
+    struct sql_frame *frame = &inserting->frame;
+    clear_row(inserting);
+    inserter->rows++;
+    for (size_t i = 0; i < inserting->width; i++) {
+        const struct sql_column *to = &inserting->relation->columns[inserting->targets[i]];
+        if (value_is_null(values[i]))
+            continue;
+        inserting->values[inserting->targets[i]] =
+            sql_convert(frame, values[i], query->columns[i].type, to->type);
+        if (frame->failed) {
+            sql_fail(inserting->error, query->place.at, query->place.end,
+                "row %zu, column %.*s: %s", inserter->rows, (int)to->name.len,
+                (const char *)to->name.data, frame->error);
+            return false;
+        }
+    }
+    return write_row(inserting, query->place, ret);
+}
+
+void sql_inserter_close(struct sql_inserter *inserter)
+{
+    if (inserter)
+        end(&inserter->inserting);
+    mem_free(inserter);
 }

@@ -67,6 +67,24 @@ static void resolve_show(struct sql_execution *execution, const struct sql_catal
     out_done(&text);
 }
 
+void sql_execution_select(struct sql_execution *execution, const struct sql_catalog *catalog)
+{
+    resolve_select(execution, catalog, execution->statement);
+}
+
+struct file_context {
+    const struct sql_source *source;
+    bool *named;
+};
+
+static const struct sql_relation *declare_file(const void *context, struct arena *arena,
+    struct bytes function, struct bytes path, struct sql_error *error)
+{
+    const struct file_context *files = context;
+    *files->named = true;
+    return sql_file_declare(files->source, arena, function, path, error);
+}
+
 /* Bind the query. Without a source it can't name files. */
 static bool bind_select(struct sql_execution *execution, const struct sql_source *source)
 {
@@ -75,8 +93,9 @@ static bool bind_select(struct sql_execution *execution, const struct sql_source
     if (*error->text || !read_script(execution, bytes_in(&execution->declaration), error))
         return false;
     struct sql_names names = sql_script_names(script);
-    names.file = source ? sql_file_declare : NULL;
-    names.file_context = source;
+    const struct file_context files = { source, &execution->names_files };
+    names.file = source ? declare_file : NULL;
+    names.file_context = &files;
     return sql_bind(&script->arena, execution->query, &names, &script->prepared, error) == 0;
 }
 

@@ -45,6 +45,7 @@ struct sql_execution {
     bool inferred;          /* the columns of `declaration` were found in records */
     const char *columns;    /* as page.h writes them; or NULL */
     struct out rows, message;
+    bool names_files;         /* sql_execution_bind has met csv() or the like */
     struct sql_script script; /* declares what a SELECT reads or a statement writes */
 
     /* ---- private ---- */
@@ -61,6 +62,8 @@ struct sql_execution *sql_execution_open(struct bytes text);
 void sql_execution_close(struct sql_execution *execution);
 /* Execute the statement as far as is possible with only the catalog. */
 void sql_execution_resolve(struct sql_execution *execution, const struct sql_catalog *catalog);
+/* Instead of sql_execution_resolve: treat the query of INSERT INTO ... SELECT as one that ends. */
+void sql_execution_select(struct sql_execution *execution, const struct sql_catalog *catalog);
 /* Read records or ask the registry, and move to the next state. `cancel` may be NULL; see
  * registry_cancel_by. */
 void sql_execution_fetch(

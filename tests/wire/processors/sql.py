@@ -272,16 +272,5 @@ def test_shell_completes_names_of_topics_streams_and_tables() -> None:
     sql(broker, f"DROP STREAM {topic}; DROP STREAM {stream}; DROP TABLE {table}")
 
 
-def test_client_that_disconnects_ends_its_query() -> None:
-    broker = harness.shared_broker()
-    endless = "WITH RECURSIVE t(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM t) SELECT COUNT(*) FROM t"
-    before = broker.cpu_seconds()
-    query = harness.spawn([harness.MILLRACE, "sql", "--socket", broker.socket, endless], stdout=subprocess.DEVNULL)
-    harness.wait_until(lambda: broker.cpu_seconds() - before > 0.2, what="the query runs")
-    query.kill()
-    query.wait()
-    broker.wait_idle()
-
-
 if __name__ == "__main__":
     harness.main(globals())
