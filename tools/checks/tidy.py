@@ -114,6 +114,7 @@ EXEMPT = {
     ("calls", "broker/setup/setup_files.c"): "files that exist before the storage has opened its disk",
     ("calls", "storage/disk/disk_parents.c"): "creates the parents of the data directory",
     ("calls", "processors/sql/adhoc/text_rows.c"): "files that a query names; the client reads them without a disk",
+    ("calls", "processors/sql/time/zone.c"): "the files of the system's tzdata, which TZDIR can name",
     ("calls", "processors/loaders/plugin.c"): "files that dlopen must see, tried in a child that may crash",
     ("calls", "processors/isolation/landlock.c"): "names files in the rules of a worker process",
     ("calls", "processors/isolation/sandbox.c"): "writes a file in /proc; ends a worker process",
@@ -291,7 +292,7 @@ def locale_calls(file: File) -> Iterator[tuple[int, str]]:
 def locale_conversions(file: File) -> Iterator[tuple[int, str]]:
     for string in COMMENT_OR_STRING.finditer(file.text) if file.folder in LIBRARY else ():
         text = string.group(0).replace("%%", "")
-        found = text.startswith('"') and "%Y" not in text and LOCALE_CONVERSION.search(text)  # %Y: a format of dates
+        found = text.startswith('"') and "%Y" not in text.upper() and LOCALE_CONVERSION.search(text)  # %Y: of dates
         if found and not file.text[:string.start()].rstrip().endswith("c_format_double("):
             yield file.text.count("\n", 0, string.start()) + 1, f"{found.group(0)}: use protocol/text/c_locale.h"
 

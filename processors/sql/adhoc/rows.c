@@ -6,6 +6,7 @@
 #include <xxhash.h>
 
 #include "processors/sql/adhoc/file.h"
+#include "processors/sql/language/window.h"
 #include "protocol/base/mem.h"
 #include "protocol/formats/json/json.h"
 #include "protocol/text/c_locale.h"
@@ -400,9 +401,9 @@ static bool next_window(struct sql_rows *rows)
         return false;
     }
     struct sql_value *columns = rows->reader.values + from->window_column;
-    columns[WINDOW_START] = value_int(rows->window_start);
-    columns[WINDOW_END] = value_int(rows->window_start + window->size_ms);
-    columns[WINDOW_TIME] = value_int(rows->window_start + window->size_ms - 1);
+    columns[WINDOW_START] = value_int(sql_window_bound(window, rows->window_start));
+    columns[WINDOW_END] = value_int(sql_window_bound(window, rows->window_start + window->size_ms));
+    columns[WINDOW_TIME] = value_int(columns[WINDOW_END].i - 1);
     rows->window_start -= window->step_ms;
     return true;
 }
@@ -413,9 +414,10 @@ static bool first_window(struct sql_rows *rows, struct sql_frame *frame)
     const struct sql_window *window = &rows->scanner->from->window;
     frame->rows[rows->scanner->from->index] = rows->reader.values;
     struct sql_value time = sql_run(window->time, frame);
-    if (time.tag == VALUE_NULL)
+    if (time.tag == VALUE_NULL || !zone_covers(time.i))
         return false;
-    int64_t since = (time.i - window->offset_ms) % window->step_ms;
+    time.i = sql_window_scale(window, time.i);
+    int64_t since = time.i % window->step_ms;
     rows->window_time = time.i;
     rows->window_start = time.i - since - (since < 0 ? window->step_ms : 0);
     rows->in_windows = true;

@@ -267,11 +267,11 @@ static void write_sessions(
     out_text(text, "(SELECT ");
     write_columns(query, from, width);
     out_printf(text,
-        ", min(tm) OVER (%s%.*s%ss) AS c%zu, max(tm) OVER (%s%.*s%ss) + 1 AS c%zu, "
-        "max(tm) OVER (%s%.*s%ss) AS c%zu FROM (SELECT ",
+        ", min(tm) OVER (%s%.*s%ss) AS c%zu, max(tm) OVER (%s%.*s%ss) + %lld AS c%zu, "
+        "max(tm) OVER (%s%.*s%ss) + %lld AS c%zu FROM (SELECT ",
         by, len, keys, len ? ", " : "PARTITION BY ", width, by, len, keys,
-        len ? ", " : "PARTITION BY ", width + 1, by, len, keys, len ? ", " : "PARTITION BY ",
-        width + 2);
+        len ? ", " : "PARTITION BY ", (long long)window->end_gap_ms, width + 1, by, len, keys,
+        len ? ", " : "PARTITION BY ", (long long)window->end_gap_ms - 1, width + 2);
     write_columns(query, from, width);
     out_printf(text,
         ", tm, sum(new) OVER (%s%.*s ORDER BY tm ROWS UNBOUNDED PRECEDING) AS s FROM (SELECT ", by,

@@ -25,8 +25,8 @@
 
 /* Each table ends with a NULL name. */
 extern const struct sql_function sql_operators[], sql_number_functions[], sql_math_functions[],
-    sql_text_functions[], sql_time_functions[], sql_json_functions[], sql_regexp_functions[],
-    sql_search_functions[], sql_bytes_functions[], sql_url_functions[], sql_array_functions[],
-    sql_map_functions[];
+    sql_text_functions[], sql_time_functions[], sql_time_operators[], sql_time_text_functions[],
+    sql_zone_functions[], sql_json_functions[], sql_regexp_functions[], sql_search_functions[],
+    sql_bytes_functions[], sql_url_functions[], sql_array_functions[], sql_map_functions[];
 
 #endif

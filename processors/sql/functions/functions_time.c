@@ -1,248 +1,418 @@
-/* functions_time.c - functions of times. All of them work in UTC. See functions.h. */
-#include <stdio.h>
+/* functions_time.c - functions of the calendar. All of them work in UTC. See functions.h. */
+#include "processors/sql/functions/functions_time.h"
 
-#include "processors/sql/functions/functions.h"
+#include <math.h>
+
+#include "processors/sql/language/parse.h"
 #include "processors/sql/language/words.h"
-#include "protocol/formats/iso_time.h"
-#include "protocol/text/c_locale.h"
 
-enum unit {
-    UNIT_YEAR,
-    UNIT_QUARTER,
-    UNIT_MONTH,
-    UNIT_WEEK,
-    UNIT_DAY,
-    UNIT_HOUR,
-    UNIT_MINUTE,
-    UNIT_SECOND,
-    UNIT_MILLISECOND,
-    UNIT_DOW,
-    UNIT_DOY,
-    UNIT_EPOCH,
-    UNIT_NONE
-};
+/* ---- units ----------------------------------------------------------------------------------- */
 
-static enum unit unit_of(struct bytes name)
-{
-    static const char *const names[UNIT_NONE] = { "year", "quarter", "month", "week", "day", "hour",
-        "minute", "second", "millisecond", "dow", "doy", "epoch" };
-    enum unit unit = UNIT_YEAR;
-    while (unit < UNIT_NONE && !word_equal(name, names[unit]))
-        unit++;
-    return unit;
-}
-
-/* Return the day of the week, 0 for Monday. 1970-01-01 was a Thursday. */
-static int weekday(int64_t time_ms)
-{
-    int64_t days = divide_down(time_ms, ISO_MS_PER_DAY);
-    return (int)(((days + 3) % 7 + 7) % 7);
-}
-
-static int64_t truncate_to(int64_t time_ms, enum unit unit)
-{
-    struct sql_date date = sql_date_of(time_ms);
-    if (unit == UNIT_WEEK)
-        date.day -= weekday(time_ms); /* the 0th is the last day of the month before */
-    if (unit == UNIT_YEAR)
-        date.month = 1;
-    if (unit == UNIT_QUARTER)
-        date.month -= (date.month - 1) % 3;
-    if (unit <= UNIT_MONTH)
-        date.day = 1;
-    date.hour = unit <= UNIT_DAY ? 0 : date.hour;
-    date.minute = unit <= UNIT_HOUR ? 0 : date.minute;
-    date.second = unit <= UNIT_MINUTE ? 0 : date.second;
-    date.ms = unit <= UNIT_SECOND ? 0 : date.ms;
-    return sql_time_of(&date);
-}
-
-static int64_t extract_from(int64_t time_ms, enum unit unit)
-{
-    struct sql_date date = sql_date_of(time_ms);
-    switch (unit) {
-    case UNIT_YEAR: return date.year;
-    case UNIT_QUARTER: return (date.month + 2) / 3;
-    case UNIT_MONTH: return date.month;
-    case UNIT_WEEK: { /* ISO 8601: week 1 contains the year's first Thursday */
-        int64_t thursday;
-        if (__builtin_add_overflow(time_ms, (3 - weekday(time_ms)) * INT64_C(86400000), &thursday))
-            thursday = time_ms;
-        return (thursday - truncate_to(thursday, UNIT_YEAR)) / 604800000 + 1;
-    }
-    case UNIT_DAY: return date.day;
-    case UNIT_HOUR: return date.hour;
-    case UNIT_MINUTE: return date.minute;
-    case UNIT_SECOND: return date.second;
-    case UNIT_MILLISECOND: return date.ms;
-    case UNIT_DOW: return (weekday(time_ms) + 1) % 7; /* 0 is Sunday */
-    case UNIT_DOY: return (time_ms - truncate_to(time_ms, UNIT_YEAR)) / 86400000 + 1;
-    case UNIT_EPOCH:
-    case UNIT_NONE:
-    default: return divide_down(time_ms, 1000);
-    }
-}
-
-/* Parse the unit argument, a constant. function->variant is the last unit that is accepted. */
-static const char *prepare_unit(struct sql_expr *expr, struct arena *arena)
+enum time_unit time_unit_arg(const struct sql_expr *expr)
 {
     const struct sql_expr *name = expr->args[0];
-    enum unit unit = name->kind == EXPR_LITERAL ? unit_of(value_bytes(name->constant)) : UNIT_NONE;
-    expr->data = arena_copy(arena, &unit, sizeof(unit));
-    if (!expr->data || (int)unit > expr->function->variant)
-        return "the unit must be YEAR, QUARTER, MONTH, WEEK, DAY, HOUR, MINUTE, SECOND or "
-               "MILLISECOND; EXTRACT also has DOW, DOY and EPOCH";
+    return name->kind == EXPR_LITERAL ? calendar_unit(value_bytes(name->constant)) : UNIT_NONE;
+}
+
+static enum time_unit unit_of(const struct sql_expr *expr)
+{
+    return *(const enum time_unit *)expr->data;
+}
+
+static void keep_unit(struct sql_expr *expr, struct arena *arena)
+{
+    enum time_unit *unit = expr->data = sql_new(arena, sizeof(*unit));
+    *unit = time_unit_arg(expr);
+}
+
+/* Prepare a call whose first argument is a length of time. */
+static const char *prepare_length(struct sql_expr *expr, struct arena *arena)
+{
+    keep_unit(expr, arena);
+    if (unit_of(expr) > UNIT_MILLISECOND)
+        return TIME_UNITS_TEXT;
+    if (expr->type.kind == SQL_DATE && unit_of(expr) > UNIT_DAY)
+        return "a DATE has no unit shorter than DAY; TIMESTAMPADD gives a TIMESTAMP";
+    if (expr->args[expr->arg_count - 1]->type.kind == SQL_TIME && unit_of(expr) <= UNIT_DAY)
+        return "a TIME has no unit longer than HOUR";
     return NULL;
 }
+
+static const char *prepare_part(struct sql_expr *expr, struct arena *arena)
+{
+    keep_unit(expr, arena);
+    enum time_unit unit = unit_of(expr);
+    uint8_t kind = expr->args[1]->type.kind;
+    if (kind == SQL_TIME && (unit < UNIT_HOUR || unit > UNIT_EPOCH))
+        return "a TIME has the parts HOUR, MINUTE, SECOND, MILLISECOND and EPOCH";
+    if (kind == SQL_INTERVAL && (unit < UNIT_DAY || unit > UNIT_EPOCH))
+        return "this interval has the parts DAY, HOUR, MINUTE, SECOND, MILLISECOND and EPOCH";
+    if (kind == SQL_MONTHS && unit != UNIT_YEAR && unit != UNIT_MONTH)
+        return "this interval has the parts YEAR and MONTH";
+    return unit == UNIT_NONE ? TIME_UNITS_TEXT
+               "; EXTRACT also has DOW, ISODOW, DOY, ISOYEAR, DECADE, CENTURY, MILLENNIUM and EPOCH"
+                             : NULL;
+}
+
+/* ---- parts ----------------------------------------------------------------------------------- */
 
 static struct sql_value extract(const struct sql_expr *expr, struct sql_frame *frame)
 {
     SQL_ARG(time, 1);
-    return value_int(extract_from(time.i, *(const enum unit *)expr->data));
+    return value_int(calendar_part(time.i, unit_of(expr)));
+}
+
+/* All parts of a negative interval are negative. */
+static struct sql_value extract_of_interval(const struct sql_expr *expr, struct sql_frame *frame)
+{
+    enum time_unit unit = unit_of(expr);
+    SQL_ARG(length, 1);
+    if (unit <= UNIT_MONTH)
+        return value_int(unit == UNIT_YEAR ? length.i / 12 : length.i % 12);
+    if (unit == UNIT_DAY || unit == UNIT_EPOCH)
+        return value_int(length.i / (unit == UNIT_DAY ? ISO_MS_PER_DAY : 1000));
+    return value_int(length.i % calendar_unit_ms(unit - 1) / calendar_unit_ms(unit));
+}
+
+static struct sql_value part(const struct sql_expr *expr, struct sql_frame *frame)
+{
+    SQL_ARG(time, 0);
+    return value_int(calendar_part(time.i, (enum time_unit)expr->function->variant));
+}
+
+static struct sql_value name_of_part(const struct sql_expr *expr, struct sql_frame *frame)
+{
+    enum time_unit unit = (enum time_unit)expr->function->variant;
+    SQL_ARG(time, 0);
+    int64_t number = calendar_part(time.i, unit);
+    const char *name =
+        unit == UNIT_MONTH ? calendar_month_name(number) : calendar_weekday_name(number);
+    return value_text(name, strlen(name));
 }
 
 static struct sql_value truncate_time(const struct sql_expr *expr, struct sql_frame *frame)
 {
     SQL_ARG(time, 1);
-    return value_int(truncate_to(time.i, *(const enum unit *)expr->data));
+    return calendar_truncate(time.i, unit_of(expr), &time.i) ? time : time_out_of_range(frame);
 }
 
-/* ---- formats --------------------------------------------------------------------------------- */
-
-/* A part of a format: `letter` as in Java's patterns, repeated `count` times; or a text. */
-struct part {
-    char letter;
-    int count;
-    struct bytes text;
-};
-
-/* Read the next part of a format: yyyy-MM-dd HH:mm:ss.SSS with 'text', or %Y-%m-%d %H:%M:%S. */
-static bool next_part(struct bytes *format, bool percent, struct part *ret)
+static struct sql_value bucket(const struct sql_expr *expr, struct sql_frame *frame)
 {
-    static const char strftime_letters[] = "YmdHMSL", java_letters[] = "yMdHmsS";
-    if (!format->len)
-        return false;
-    const uint8_t *at = format->data, *end = bytes_end(*format);
-    *ret = (struct part){ 0, 1, bytes_of(at, 1) };
-    size_t len = 1;
-    if (percent && *at == '%' && end - at > 1) {
-        const char *letter = strchr(strftime_letters, at[1]);
-        len = 2;
-        ret->text = bytes_of(at + 1, 1);
-        if (letter) {
-            ret->letter = java_letters[letter - strftime_letters];
-            ret->count = at[1] == 'Y' ? 4 : at[1] == 'L' ? 3 : 2;
-        }
-    } else if (!percent && *at == '\'') {
-        const uint8_t *close = at + 1 < end ? memchr(at + 1, '\'', (size_t)(end - at - 1)) : NULL;
-        len = (size_t)((close ? close + 1 : end) - at);
-        ret->text = close == at + 1 ? bytes_of(at, 1) : bytes_of(at + 1, len - 1 - (close != NULL));
-    } else if (!percent && strchr("yYMdHmsS", *at)) {
-        while (at + len < end && at[len] == *at)
-            len++;
-        ret->letter = (char)(*at == 'Y' ? 'y' : *at);
-        ret->count = (int)len;
-    }
-    *format = bytes_of(at + len, format->len - len);
-    return true;
+    SQL_ARG(size, 0);
+    SQL_ARG(time, 1);
+    /* The default is Monday, 2000-01-03, as in TimescaleDB and DuckDB. */
+    struct sql_value origin =
+        expr->arg_count > 2 ? sql_run(expr->args[2], frame) : value_int(INT64_C(946857600000));
+    if (origin.tag == VALUE_NULL)
+        return origin;
+    if (size.i <= 0)
+        return sql_row_fails(frame, "the size of a bucket must be 1 ms or more");
+    int64_t since = (int64_t)(((sql_wide)time.i - origin.i) % size.i);
+    return time_add(expr, frame, time.i, since < 0 ? -since - size.i : -since, UNIT_MILLISECOND);
 }
 
-static int *date_member(struct sql_date *date, char letter)
+/* ---- adding and subtracting ------------------------------------------------------------------ */
+
+/* `variant` is 1, or -1 to subtract. */
+static struct sql_value add_units(const struct sql_expr *expr, struct sql_frame *frame)
 {
-    switch (letter) {
-    case 'y': return &date->year;
-    case 'M': return &date->month;
-    case 'd': return &date->day;
-    case 'H': return &date->hour;
-    case 'm': return &date->minute;
-    case 's': return &date->second;
-    default: return &date->ms;
-    }
+    SQL_ARG(count, 1);
+    SQL_ARG(time, 2);
+    if (count.i == INT64_MIN)
+        return time_out_of_range(frame);
+    return time_add(expr, frame, time.i, count.i * expr->function->variant, unit_of(expr));
 }
 
-static struct sql_value format_time(const struct sql_expr *expr, struct sql_frame *frame)
+static struct sql_value date_of(int64_t time)
 {
-    struct out text = { 0 };
-    struct part part;
+    return sql_calendar_convert(time, sql_type_of(SQL_TIMESTAMP), sql_type_of(SQL_DATE));
+}
+
+static struct sql_value add_months(const struct sql_expr *expr, struct sql_frame *frame)
+{
     SQL_ARG(time, 0);
-    SQL_ARG(format, 1);
-    struct sql_date date = sql_date_of(time.i);
-    struct bytes left = value_bytes(format);
-    bool percent = memchr(format.p, '%', format.n);
-    while (next_part(&left, percent, &part)) {
-        int number = part.letter ? *date_member(&date, part.letter) : 0;
-        if (!part.letter)
-            out_bytes(&text, part.text.data, part.text.len);
-        else
-            out_printf(&text, "%0*d", part.count < 9 ? part.count : 9,
-                part.letter == 'y' && part.count == 2 ? number % 100 : number);
-    }
-    struct sql_value result = sql_text_result(frame, bytes_of(text.data, text.len));
-    out_done(&text);
-    return result;
+    SQL_ARG(count, 1);
+    return time_add(expr, frame, date_of(time.i).i, count.i, UNIT_MONTH);
 }
 
-/* Read a number of up to `digits` digits. */
-static bool take_number(struct bytes *text, int digits, int *ret)
+static struct sql_value last_day(const struct sql_expr *expr, struct sql_frame *frame)
 {
-    int number = 0, count = 0;
-    for (; count < digits && text->len && c_isdigit(text->data[0]); count++) {
-        number = number * 10 + text->data[0] - '0';
-        *text = bytes_of(text->data + 1, text->len - 1);
-    }
-    *ret = number;
-    return count > 0;
+    SQL_ARG(time, 0);
+    int64_t day = date_of(time.i).i;
+    struct iso_date date = iso_date_of(day);
+    int days = calendar_month_days(date.year, date.month) - date.day;
+    return time_add(expr, frame, day, days, UNIT_DAY);
 }
 
-static struct sql_value parse_time(const struct sql_expr *expr, struct sql_frame *frame)
+static struct sql_value next_day(const struct sql_expr *expr, struct sql_frame *frame)
 {
-    struct sql_date date = { .year = 1970, .month = 1, .day = 1 };
-    struct part part;
-    SQL_ARG(text, 0);
-    SQL_ARG(format, 1);
-    struct bytes left = value_bytes(text), pattern = value_bytes(format);
-    bool percent = memchr(format.p, '%', format.n), valid = true;
-    while (valid && next_part(&pattern, percent, &part)) {
-        if (part.letter) {
-            int digits = part.count < 2 ? 9 : part.count < 9 ? part.count : 9;
-            valid = take_number(&left, digits, date_member(&date, part.letter));
-            date.year += part.letter == 'y' && part.count == 2 ? 2000 : 0;
-        } else {
-            valid = bytes_begin_with(left, part.text);
-            left = bytes_of(left.data + part.text.len * valid, left.len - part.text.len * valid);
-        }
+    SQL_ARG(time, 0);
+    SQL_ARG(name, 1);
+    int64_t day = date_of(time.i).i;
+    for (int days = 1; days <= 7 && name.n >= 2; days++) {
+        const char *whole = calendar_weekday_name(calendar_weekday(day + days));
+        if (word_same(value_bytes(name), bytes_of(whole, name.n <= 3 ? name.n : strlen(whole))))
+            return time_add(expr, frame, day, days, UNIT_DAY);
     }
-    struct sql_date same = sql_date_of(sql_time_of(&date));
-    if (!valid || left.len || memcmp(&same, &date, sizeof(same)) != 0)
-        return sql_row_fails(frame, "'%.*s' is not a time of the form '%.*s'",
-            text.n > 60 ? 60 : (int)text.n, text.p, format.n > 60 ? 60 : (int)format.n, format.p);
-    return value_int(sql_time_of(&date));
+    return sql_row_fails(
+        frame, "'%.*s' is not a day of the week", name.n > 60 ? 60 : (int)name.n, name.p);
 }
 
-static struct sql_value to_timestamp(const struct sql_expr *expr, struct sql_frame *frame)
+enum { WHOLE_UNITS, BOUNDARIES };
+
+static struct sql_value difference(const struct sql_expr *expr, struct sql_frame *frame)
+{
+    enum time_unit unit = unit_of(expr);
+    SQL_ARG(from, 1);
+    SQL_ARG(to, 2);
+    if (unit == UNIT_MILLISECOND)
+        return __builtin_sub_overflow(to.i, from.i, &to.i) ? time_out_of_range(frame) : to;
+    return value_int(expr->function->variant == WHOLE_UNITS
+                         ? calendar_whole_units(from.i, to.i, unit)
+                         : calendar_boundaries(from.i, to.i, unit));
+}
+
+static struct sql_value days_between(const struct sql_expr *expr, struct sql_frame *frame)
+{
+    SQL_ARG(to, 0);
+    SQL_ARG(from, 1);
+    return value_int(calendar_boundaries(from.i, to.i, UNIT_DAY));
+}
+
+/* Count as Spark does: whole months between the same days or two last days of months; otherwise
+ * with a fraction of 31 days, to eight digits. */
+static struct sql_value months_between(const struct sql_expr *expr, struct sql_frame *frame)
+{
+    SQL_ARG(to, 0);
+    SQL_ARG(from, 1);
+    struct iso_date a = iso_date_of(calendar_day(to.i)), b = iso_date_of(calendar_day(from.i));
+    double months = (double)calendar_boundaries(from.i, to.i, UNIT_MONTH);
+    if (a.day == b.day || (a.day == calendar_month_days(a.year, a.month) &&
+                              b.day == calendar_month_days(b.year, b.month)))
+        return value_double(months);
+    int64_t seconds = (a.day - b.day) * INT64_C(86400) + calendar_clock(to.i) / 1000 -
+                      calendar_clock(from.i) / 1000;
+    return value_double(floor((months + (double)seconds / (31 * 86400)) * 1e8 + 0.5) / 1e8);
+}
+
+/* ---- making times ---------------------------------------------------------------------------- */
+
+/* Read the arguments hour, minute and second. Returns the ms since midnight. */
+static struct sql_value clock_at(const struct sql_expr *expr, struct sql_frame *frame, size_t first)
+{
+    SQL_ARG(hour, first);
+    SQL_ARG(minute, first + 1);
+    SQL_ARG(second, first + 2);
+    if (hour.i < 0 || hour.i > 23 || minute.i < 0 || minute.i > 59 ||
+        !(second.d >= 0 && second.d < 60))
+        return sql_row_fails(frame, "there is no such time of day: hours end at 23, others at 59");
+    int64_t ms = llround(second.d * 1e6) / 1000; /* 1.001 * 1000 is less than 1001 */
+    return value_int((hour.i * 60 + minute.i) * 60000 + (ms < 60000 ? ms : 59999));
+}
+
+static struct sql_value make_time(const struct sql_expr *expr, struct sql_frame *frame)
+{
+    return clock_at(expr, frame, 0);
+}
+
+static struct sql_value make_date(const struct sql_expr *expr, struct sql_frame *frame)
+{
+    int64_t time;
+    SQL_ARG(year, 0);
+    SQL_ARG(month, 1);
+    SQL_ARG(day, 2);
+    struct sql_value clock = expr->arg_count > 3 ? clock_at(expr, frame, 3) : value_int(0);
+    if (clock.tag == VALUE_NULL)
+        return clock;
+    if (!calendar_time(year.i, month.i, day.i, clock.i, &time))
+        return sql_row_fails(frame, "there is no date %lld-%02lld-%02lld", (long long)year.i,
+            (long long)month.i, (long long)day.i);
+    return expr->type.kind == SQL_DATE ? date_of(time) : value_int(time);
+}
+
+static struct sql_value cast(const struct sql_expr *expr, struct sql_frame *frame)
 {
     SQL_ARG(from, 0);
-    return sql_convert(frame, from, expr->args[0]->type, sql_type_of(SQL_TIMESTAMP));
+    return sql_convert(frame, from, expr->args[0]->type, expr->type);
+}
+
+/* Count the units `variant` from 1970. */
+static struct sql_value since_1970(const struct sql_expr *expr, struct sql_frame *frame)
+{
+    SQL_ARG(count, 0);
+    return time_add(expr, frame, 0, count.i, (enum time_unit)expr->function->variant);
+}
+
+static struct sql_value from_fraction(const struct sql_expr *expr, struct sql_frame *frame)
+{
+    SQL_ARG(seconds, 0);
+    if (!(fabs(seconds.d) < 9e12)) /* its microseconds must fit into 64 bits */
+        return time_out_of_range(frame);
+    return value_int(divide_down(llround(seconds.d * 1e6), 1000));
+}
+
+static struct sql_value with_precision(const struct sql_expr *expr, struct sql_frame *frame)
+{
+    SQL_ARG(count, 0);
+    SQL_ARG(digits, 1);
+    if (digits.i != 0 && digits.i != 3)
+        return sql_row_fails(frame, "the precision is 0 for seconds, or 3 for milliseconds");
+    return time_add(expr, frame, 0, count.i, digits.i ? UNIT_MILLISECOND : UNIT_SECOND);
+}
+
+/* Divide by `variant`, rounding down. */
+static struct sql_value divided(const struct sql_expr *expr, struct sql_frame *frame)
+{
+    SQL_ARG(count, 0);
+    return value_int(divide_down(count.i, expr->function->variant));
+}
+
+static struct sql_value unix_micros(const struct sql_expr *expr, struct sql_frame *frame)
+{
+    SQL_ARG(time, 0);
+    return __builtin_mul_overflow(time.i, 1000, &time.i) ? time_out_of_range(frame) : time;
+}
+
+static struct sql_value epoch(const struct sql_expr *expr, struct sql_frame *frame)
+{
+    SQL_ARG(time, 0);
+    return value_double((double)time.i / 1000);
+}
+
+static const char *refuse_unix(struct sql_expr *expr, struct arena *arena)
+{
+    return expr->type.kind == SQL_TIMESTAMP
+               ? "FROM_UNIXTIME takes seconds in Spark and Flink, but ms in ksqlDB: write "
+                 "TIMESTAMP_SECONDS(n) or TIMESTAMP_MILLIS(n)"
+               : "UNIX_TIMESTAMP gives seconds in Spark and Flink, but ms in ksqlDB: write "
+                 "UNIX_SECONDS(time) or UNIX_MILLIS(time)";
 }
 
 static struct sql_value now(const struct sql_expr *expr, struct sql_frame *frame)
 {
-    return value_int(frame->now_ms);
+    return sql_calendar_convert(frame->now_ms, sql_type_of(SQL_TIMESTAMP), expr->type);
 }
 
 const struct sql_function sql_time_functions[] = {
     { "extract", "vt>i", extract, "EXTRACT(unit FROM time): a part of a time, such as its HOUR",
-        prepare_unit, .variant = UNIT_EPOCH },
+        prepare_part },
+    { "extract", "vT>i", extract, NULL, prepare_part },
+    { "extract", "vn>i", extract_of_interval, NULL, prepare_part },
+    { "extract", "vY>i", extract_of_interval, NULL, prepare_part },
+    { "date_part", "vt>i", extract, "DATE_PART('unit', time): the same as EXTRACT", prepare_part },
+    { "date_part", "vT>i", extract, NULL, prepare_part },
+    { "date_part", "vn>i", extract_of_interval, NULL, prepare_part },
+    { "date_part", "vY>i", extract_of_interval, NULL, prepare_part },
+    { "year", "t>i", part, "YEAR(time): its year; also QUARTER, MONTH, WEEK, DAY and DAYOFYEAR",
+        .variant = UNIT_YEAR },
+    { "quarter", "t>i", part, .variant = UNIT_QUARTER },
+    { "month", "t>i", part, .variant = UNIT_MONTH },
+    { "week", "t>i", part, .variant = UNIT_WEEK },
+    { "weekofyear", "t>i", part, .variant = UNIT_WEEK },
+    { "day", "t>i", part, .variant = UNIT_DAY },
+    { "dayofmonth", "t>i", part, .variant = UNIT_DAY },
+    { "dayofyear", "t>i", part, .variant = UNIT_DOY },
+    { "dayofweek", "t>i", part, "DAYOFWEEK(time): 1 for Sunday to 7 for Saturday",
+        .variant = UNIT_DAYOFWEEK },
+    { "weekday", "t>i", part, "WEEKDAY(time): 0 for Monday to 6 for Sunday",
+        .variant = UNIT_WEEKDAY },
+    { "isodow", "t>i", part, .variant = UNIT_ISODOW },
+    { "isoyear", "t>i", part, .variant = UNIT_ISOYEAR },
+    { "hour", "t>i", part, "HOUR(time): its hour; also MINUTE and SECOND", .variant = UNIT_HOUR },
+    { "hour", "T>i", part, .variant = UNIT_HOUR },
+    { "minute", "t>i", part, .variant = UNIT_MINUTE },
+    { "minute", "T>i", part, .variant = UNIT_MINUTE },
+    { "second", "t>i", part, .variant = UNIT_SECOND },
+    { "second", "T>i", part, .variant = UNIT_SECOND },
+    { "dayname", "t>v", name_of_part, "DAYNAME(time): Monday and so on", .variant = UNIT_WEEKDAY },
+    { "monthname", "t>v", name_of_part, "MONTHNAME(time): January and so on",
+        .variant = UNIT_MONTH },
     { "date_trunc", "vt>t", truncate_time,
-        "DATE_TRUNC('unit', time): the beginning of its hour, day, week and so on", prepare_unit,
-        .variant = UNIT_MILLISECOND },
-    { "date_format", "tv>v", format_time,
-        "DATE_FORMAT(time, format): a text; formats are yyyy-MM-dd HH:mm:ss.SSS or %Y-%m-%d" },
-    { "to_timestamp", "i>t", to_timestamp,
-        "TO_TIMESTAMP(x [, format]): a time from ms since 1970 or from a text" },
-    { "to_timestamp", "v>t", to_timestamp },
-    { "to_timestamp", "vv>t", parse_time },
-    { "now", ">t", now, "NOW(): the present time" },
+        "DATE_TRUNC('unit', time [, zone]): the beginning of its hour, day, week and so on",
+        prepare_length },
+    { "date_trunc", "vT>T", truncate_time, NULL, prepare_length },
+    { "time_bucket", "nt>t", bucket,
+        "TIME_BUCKET(interval, time [, origin]): the beginning of its interval" },
+    { "time_bucket", "ntt>t", bucket },
+    { "date_bin", "ntt>t", bucket },
+
+    { "timestampadd", "vit>t", add_units,
+        "TIMESTAMPADD(unit, n, time): n units later; also DATEADD and TIMEADD", prepare_length,
+        .variant = 1 },
+    { "timestampadd", "viT>T", add_units, NULL, prepare_length, .variant = 1 },
+    { "dateadd", "vit>t", add_units, NULL, prepare_length, .variant = 1 },
+    { "dateadd", "viD>D", add_units, NULL, prepare_length, .variant = 1 },
+    { "date_add", "vit>t", add_units, NULL, prepare_length, .variant = 1 },
+    { "date_add", "viD>D", add_units, NULL, prepare_length, .variant = 1 },
+    { "timeadd", "viT>T", add_units, NULL, prepare_length, .variant = 1 },
+    { "timestampsub", "vit>t", add_units,
+        "TIMESTAMPSUB(unit, n, time): n units earlier; also DATESUB and TIMESUB", prepare_length,
+        .variant = -1 },
+    { "datesub", "viD>D", add_units, NULL, prepare_length, .variant = -1 },
+    { "timesub", "viT>T", add_units, NULL, prepare_length, .variant = -1 },
+    { "add_months", "ti>D", add_months, "ADD_MONTHS(date, n): the date n months later" },
+    { "last_day", "t>D", last_day, "LAST_DAY(date): the last day of its month" },
+    { "next_day", "tv>D", next_day, "NEXT_DAY(date, 'Monday'): the first such day after it" },
+    { "timestampdiff", "vtt>i", difference,
+        "TIMESTAMPDIFF(unit, from, to): the whole units between two times", prepare_length,
+        .variant = WHOLE_UNITS },
+    { "timestampdiff", "vTT>i", difference, NULL, prepare_length, .variant = WHOLE_UNITS },
+    { "date_diff", "vtt>i", difference,
+        "DATE_DIFF(unit, from, to): how many units begin between two times", prepare_length,
+        .variant = BOUNDARIES },
+    { "date_diff", "vTT>i", difference, NULL, prepare_length, .variant = BOUNDARIES },
+    { "date_diff", "tt>i", days_between },
+    { "datediff", "tt>i", days_between, "DATEDIFF(to, from): the days between two dates" },
+    { "datediff", "vtt>i", difference, NULL, prepare_length, .variant = BOUNDARIES },
+    { "months_between", "tt>d", months_between,
+        "MONTHS_BETWEEN(to, from): the months between two times, with a fraction" },
+
+    { "make_date", "iii>D", make_date, "MAKE_DATE(year, month, day): a DATE" },
+    { "make_time", "iid>T", make_time, "MAKE_TIME(hour, minute, second): a TIME" },
+    { "make_timestamp", "iiiiid>t", make_date,
+        "MAKE_TIMESTAMP(year, month, day, hour, minute, second): a TIMESTAMP" },
+    { "to_timestamp", "i>t", cast,
+        "TO_TIMESTAMP(x [, pattern [, zone]]): a time from ms since 1970 or from a text" },
+    { "to_timestamp", "v>t", cast },
+    { "to_timestamp", "t>t", cast },
+    { "to_date", "v>D", cast, "TO_DATE(x [, pattern]): the date of a time or a text" },
+    { "to_date", "t>D", cast },
+    { "date", "v>D", cast },
+    { "date", "t>D", cast },
+    { "timestamp_seconds", "i>t", since_1970,
+        "TIMESTAMP_SECONDS(n): a time from seconds since 1970; also _MILLIS and _MICROS",
+        .variant = UNIT_SECOND },
+    { "timestamp_seconds", "d>t", from_fraction },
+    { "timestamp_millis", "i>t", cast },
+    { "timestamp_micros", "i>t", divided, .variant = 1000 },
+    { "to_timestamp_ltz", "ii>t", with_precision },
+    { "date_from_unix_date", "i>D", since_1970, "DATE_FROM_UNIX_DATE(n): n days after 1970-01-01",
+        .variant = UNIT_DAY },
+    { "from_days", "i>D", since_1970, .variant = UNIT_DAY },
+    { "unix_seconds", "t>i", divided,
+        "UNIX_SECONDS(time): seconds since 1970; also _MILLIS, _MICROS, and _DATE for days",
+        .variant = 1000 },
+    { "unix_millis", "t>i", divided, .variant = 1 },
+    { "unix_micros", "t>i", unix_micros },
+    { "unix_date", "t>i", divided, .variant = ISO_MS_PER_DAY },
+    { "epoch", "t>d", epoch,
+        "EPOCH(time): seconds since 1970, or of an interval, with a fraction" },
+    { "epoch", "n>d", epoch },
+    { "epoch_ms", "t>i", divided, .variant = 1 },
+    { "epoch_ms", "n>i", divided, .variant = 1 },
+    { "epoch_ms", "i>t", cast },
+    { "windowstart", "t>i", divided, .variant = 1 }, /* see bind_time_name */
+    { "windowend", "t>i", divided, .variant = 1 },
+    { "from_unixtime", "i>t", cast, NULL, refuse_unix },
+    { "unix_timestamp", ">i", now, NULL, refuse_unix },
+    { "unix_timestamp", ".>i", cast, NULL, refuse_unix },
+
+    { "now", ">t", now, "NOW(): the present time; also CURRENT_TIMESTAMP, _DATE and _TIME" },
     { "current_timestamp", ">t", now },
+    { "localtimestamp", ">t", now },
+    { "current_date", ">D", now },
+    { "today", ">D", now },
+    { "current_time", ">T", now },
+    { "localtime", ">T", now },
     { 0 },
 };

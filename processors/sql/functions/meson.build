@@ -1,6 +1,5 @@
 sql_function_files = files(
   'aggregates.c',
-  'calendar.c',
   'characters.c',
   'functions.c',
   'functions_array.c',
@@ -13,6 +12,9 @@ sql_function_files = files(
   'functions_search.c',
   'functions_text.c',
   'functions_time.c',
+  'functions_time_text.c',
   'functions_url.c',
+  'functions_zone.c',
   'operators.c',
+  'operators_time.c',
 )

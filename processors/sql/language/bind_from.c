@@ -4,6 +4,7 @@
 
 #include "processors/sql/language/bind.h"
 #include "processors/sql/language/parse.h"
+#include "processors/sql/language/window.h"
 #include "processors/sql/language/words.h"
 #include "protocol/text/nearest.h"
 
@@ -99,17 +100,7 @@ static void bind_window(struct sql_binder *binder, struct sql_from *from)
     if (from->columns)
         memcpy(columns, from->columns, (declared + hidden) * sizeof(*columns));
     from->columns = columns;
-    if (window->kind == WINDOW_HOP && !window->step_ms)
-        window->step_ms = window->size_ms;
-    if (window->kind == WINDOW_TUMBLE)
-        window->step_ms = window->size_ms;
-    if (window->kind == WINDOW_SESSION)
-        window->end_gap_ms = 1;
-    if (window->size_ms < 1 || (window->kind == WINDOW_HOP && window->step_ms < 1))
-        bind_fail(binder, window->place, "a window must have a size of 1 ms or more");
-    else if (window->kind == WINDOW_HOP && window->step_ms > window->size_ms)
-        bind_fail(binder, window->place,
-            "the step of HOP is longer than its size: HOP(TABLE t, DESCRIPTOR(time), step, size)");
+    bind_window_bounds(binder, window);
     from->window_column = (uint32_t)(declared + hidden);
     for (size_t i = 0; i < ARRAY_COUNT(names); i++)
         columns[declared + hidden + i] =

@@ -135,6 +135,33 @@ static void bind_computed(struct sql_binder *binder, struct sql_expr *expr, stru
     binder->depth--;
 }
 
+/* Bind a name that no column has as a function without parentheses, or as ksqlDB's bound of a
+ * window in ms. Returns false if it is neither. */
+static bool bind_time_name(struct sql_binder *binder, struct sql_expr *expr)
+{
+    static const char *const names[][2] = { { "current_timestamp" }, { "current_date" },
+        { "current_time" }, { "localtimestamp" }, { "localtime" },
+        { "windowstart", "window_start" }, { "windowend", "window_end" } };
+    const struct sql_from *from = binder->query->from;
+    for (size_t i = 0; i < ARRAY_COUNT(names) && expr->name_count == 1; i++) {
+        if (!word_equal(expr->names[0], names[i][0]) ||
+            (names[i][1] && !(from && from->window.implied)))
+            continue;
+        expr->kind = EXPR_CALL;
+        expr->from = NULL;
+        if (names[i][1]) {
+            struct sql_expr *column = sql_new(binder->arena, sizeof(*column));
+            *column = (struct sql_expr){ .kind = EXPR_COLUMN, .place = expr->place };
+            *SQL_APPEND(binder->arena, column->names, column->name_count) = bytes_text(names[i][1]);
+            *SQL_APPEND(binder->arena, expr->args, expr->arg_count) = column;
+            bind_expr(binder, column);
+        }
+        bind_function(binder, expr);
+        return true;
+    }
+    return false;
+}
+
 void bind_column(struct sql_binder *binder, struct sql_expr *expr)
 {
     struct found found = { 0 };
@@ -150,7 +177,8 @@ void bind_column(struct sql_binder *binder, struct sql_expr *expr)
                 q->correlated = true;
     }
     if (!found.count) {
-        refuse_column(binder, expr);
+        if (!bind_time_name(binder, expr))
+            refuse_column(binder, expr);
         return;
     }
     if (found.count > 1)

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "processors/sql/language/bind.h"
+#include "processors/sql/language/convert_time.h"
 #include "processors/sql/language/nested.h"
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/words.h"
@@ -121,8 +122,10 @@ static int letter_cost(const struct sql_expr *call, size_t index, char letter)
         return 3;
     if (have == SQL_DATE && kind == SQL_TIMESTAMP)
         return 1;
-    if (is_text_literal(arg) && kind == SQL_DATE)
-        return 5; /* as a TIMESTAMP it keeps its time of day */
+    if (is_text_literal(arg) && sql_is_calendar(sql_type_of(kind)))
+        return sql_calendar_fits(value_bytes(arg->constant), sql_type_of(kind))
+                   ? 3 - (kind != SQL_DATE)
+                   : -1;
     bool converts = kind == SQL_TIMESTAMP || kind == SQL_INTERVAL || kind == SQL_BYTES;
     return is_text_literal(arg) && converts ? 3 : -1;
 }

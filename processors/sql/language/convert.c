@@ -139,7 +139,7 @@ bool sql_text_read(struct bytes text, struct sql_type type, struct sql_value *re
     case SQL_BIGINT: valid = read_scaled(trimmed(text), 0, &number); break;
     case SQL_DECIMAL: return !sql_is_wide(type) && read_decimal(NULL, text, type, ROUND_NEVER, ret);
     case SQL_INTERVAL:
-        valid = read_scaled(trimmed(text), 0, &number) || sql_interval_text(trimmed(text), &number);
+        valid = read_scaled(trimmed(text), 0, &number) || sql_interval_read(trimmed(text), &number);
         break;
     case SQL_TIMESTAMP:
         valid = sql_time_read(trimmed(text), &number) || read_scaled(trimmed(text), 0, &number);

@@ -1,11 +1,26 @@
 /* convert_time.c - see convert_time.h. */
 #include "processors/sql/language/convert_time.h"
 
+#include "processors/sql/time/calendar.h"
 #include "processors/sql/time/interval.h"
-#include "protocol/formats/iso_time.h"
 
 /* The years 0000 to 9999. A number beyond them has another meaning, such as 20260131. */
 enum { NUMBER_DAYS_MIN = -719528, NUMBER_DAYS_MAX = 2932896 };
+
+bool sql_time_read(struct bytes text, int64_t *ret_ms)
+{
+    struct iso_time time;
+    if (iso_time_read(text, &time))
+        return false;
+    *ret_ms = time.ms;
+    return true;
+}
+
+void sql_time_write(struct out *out, int64_t time_ms)
+{
+    uint8_t text[ISO_TIME_SIZE_MAX];
+    out_bytes(out, text, iso_time_write(time_ms, text));
+}
 
 void sql_calendar_write(struct out *out, int64_t value, struct sql_type type)
 {
@@ -19,8 +34,7 @@ void sql_calendar_write(struct out *out, int64_t value, struct sql_type type)
             out, text, iso_time_write(value * ISO_MS_PER_DAY, text) - strlen("T00:00:00.000Z"));
 }
 
-/* Read a timestamp without applying its offset from UTC. */
-static bool read_local(struct bytes text, int64_t *ret_ms)
+bool sql_local_time_read(struct bytes text, int64_t *ret_ms)
 {
     size_t len = 0;
     if (!sql_time_read(text, ret_ms))
@@ -43,10 +57,19 @@ bool sql_calendar_read(struct bytes text, struct sql_type type, int64_t *ret)
     }
     if (type.kind == SQL_TIME && iso_clock_read(text, 1000, ret) == 0)
         return true;
-    if (!read_local(text, &ms) || (type.kind == SQL_TIME && !memchr(text.data, ':', text.len)))
+    if (!sql_local_time_read(text, &ms) ||
+        (type.kind == SQL_TIME && !memchr(text.data, ':', text.len)))
         return false;
     *ret = sql_calendar_convert(ms, sql_type_of(SQL_TIMESTAMP), type).i;
     return true;
+}
+
+bool sql_calendar_fits(struct bytes text, struct sql_type type)
+{
+    int64_t value;
+    if (type.kind == SQL_TIME)
+        return iso_clock_read(text, 1000, &value) == 0;
+    return sql_calendar_read(text, type, &value) && !memchr(text.data, ':', text.len);
 }
 
 bool sql_calendar_read_number(struct bytes json, struct sql_type type, struct sql_value *ret)
@@ -55,6 +78,14 @@ bool sql_calendar_read_number(struct bytes json, struct sql_type type, struct sq
         return false;
     return type.kind == SQL_TIME ? ret->i >= 0 && ret->i < ISO_MS_PER_DAY
                                  : ret->i >= NUMBER_DAYS_MIN && ret->i <= NUMBER_DAYS_MAX;
+}
+
+bool sql_interval_read(struct bytes text, int64_t *ret_ms)
+{
+    struct interval interval;
+    bool valid = !interval_read(text, &interval) && interval.unit == INTERVAL_MS;
+    *ret_ms = interval.count;
+    return valid;
 }
 
 bool sql_calendar_converts(struct sql_type from, struct sql_type to)
@@ -69,10 +100,10 @@ struct sql_value sql_calendar_convert(int64_t value, struct sql_type from, struc
     if (from.kind == SQL_DATE)
         return value_int(value * ISO_MS_PER_DAY);
     if (to.kind == SQL_DATE) {
-        int64_t days = divide_down(value, ISO_MS_PER_DAY);
+        int64_t days = calendar_day(value);
         return value_int(days < -SQL_DATE_DAYS_MAX ? -SQL_DATE_DAYS_MAX : days);
     }
     if (to.kind == SQL_TIME)
-        return value_int((value % ISO_MS_PER_DAY + ISO_MS_PER_DAY) % ISO_MS_PER_DAY);
+        return value_int(calendar_clock(value));
     return value_int(value);
 }

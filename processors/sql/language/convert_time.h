@@ -17,8 +17,14 @@ static inline bool sql_is_calendar(struct sql_type type)
 void sql_calendar_write(struct out *out, int64_t value, struct sql_type type);
 /* Read such a text. A DATE and a TIME can also be that part of a timestamp, as it is written. */
 bool sql_calendar_read(struct bytes text, struct sql_type type, int64_t *ret);
+/* Return whether a text is a value of the type and no more than that. */
+bool sql_calendar_fits(struct bytes text, struct sql_type type);
+/* Like sql_time_read, but don't apply the offset from UTC. */
+bool sql_local_time_read(struct bytes text, int64_t *ret_ms);
 /* Read a JSON number: days since 1970 or ms since midnight, as Kafka Connect writes them. */
 bool sql_calendar_read_number(struct bytes json, struct sql_type type, struct sql_value *ret);
+/* Read an INTERVAL of ms, such as '-1 day 2 hours'. */
+bool sql_interval_read(struct bytes text, int64_t *ret_ms);
 /* Return whether CAST converts between two different types, of which neither is VARCHAR. */
 bool sql_calendar_converts(struct sql_type from, struct sql_type to);
 /* Convert a value that is not NULL between two such types. */

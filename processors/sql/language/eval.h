@@ -190,14 +190,8 @@ struct sql_elements sql_elements_of(struct sql_value array);
 bool sql_next_element(struct sql_elements *elements, struct sql_scratch *scratch,
     struct sql_type type, struct sql_value *ret);
 
-/* ---- times: calendar.c ----------------------------------------------------------------------- */
+/* ---- times: convert_time.c ------------------------------------------------------------------- */
 
-struct sql_date {
-    int year, month, day, hour, minute, second, ms;
-};
-struct sql_date sql_date_of(int64_t time_ms);
-/* Convert a date to ms since 1970, clamped to the range of TIMESTAMP. */
-int64_t sql_time_of(const struct sql_date *date);
 /* Read 2026-01-31, 2026-01-31T10:00, 2026-01-31 10:00:05.250+02:00 and the like. */
 bool sql_time_read(struct bytes text, int64_t *ret_ms);
 /* Append 2026-01-31T10:00:05.250Z. */

@@ -1,13 +1,13 @@
-/* parse.c - tokens, names, types and intervals. See parse.h. */
+/* parse.c - tokens, names and types. See parse.h. */
 #include "processors/sql/language/parse.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "processors/sql/language/parse_time.h"
 #include "processors/sql/language/words.h"
 #include "protocol/text/c_locale.h"
-#include "protocol/text/quantity.h"
 
 void *sql_new(struct arena *arena, size_t size)
 {
@@ -157,49 +157,6 @@ bool parse_enter(struct sql_parser *parser)
     return false;
 }
 
-/* ---- intervals ------------------------------------------------------------------------------- */
-
-static bool interval_in_range(int64_t ms)
-{
-    return ms >= 0 && ms <= INT64_C(1000000000000000);
-}
-
-bool sql_interval_text(struct bytes text, int64_t *ret_ms)
-{
-    int64_t ms;
-    if (quantity_read(text, QUANTITY_INTERVAL, 1, &ms) || !interval_in_range(ms))
-        return false;
-    *ret_ms = ms;
-    return true;
-}
-
-int64_t parse_interval(struct sql_parser *parser)
-{
-    int64_t ms = 0;
-    (void)parse_word(parser, "interval");
-    const struct sql_token *token = parser->token;
-    if (token->kind != TOKEN_NUMBER && token->kind != TOKEN_STRING) {
-        parse_expected(parser, "a time such as INTERVAL '5' SECOND");
-        return 0;
-    }
-    parser->token++;
-    int64_t unit = parser->token->kind == TOKEN_WORD
-                       ? quantity_unit(parser->token->text, QUANTITY_INTERVAL)
-                       : 0;
-    if (quantity_scale(token->text, unit, &ms) == 0 && interval_in_range(ms)) {
-        parser->token++;
-        return ms;
-    }
-    if (!unit && token->kind == TOKEN_STRING && sql_interval_text(token->text, &ms))
-        return ms;
-    if (parse_sees_word(parser, 0, "month") || parse_sees_word(parser, 0, "year") ||
-        parse_sees_word(parser, 0, "months") || parse_sees_word(parser, 0, "years"))
-        parse_fail(parser, "months and years have no fixed length: write the number of days");
-    else
-        parse_expected(parser, "a unit: MILLISECOND, SECOND, MINUTE, HOUR, DAY or WEEK");
-    return 0;
-}
-
 /* ---- types ----------------------------------------------------------------------------------- */
 
 static int parse_digits(struct sql_parser *parser, int max)
@@ -272,9 +229,9 @@ struct sql_type parse_type(struct sql_parser *parser)
         { "string", SQL_VARCHAR }, { "text", SQL_VARCHAR }, { "char", SQL_VARCHAR },
         { "bytes", SQL_BYTES }, { "varbinary", SQL_BYTES }, { "binary", SQL_BYTES },
         { "blob", SQL_BYTES }, { "timestamp", SQL_TIMESTAMP }, { "timestamptz", SQL_TIMESTAMP },
-        { "datetime", SQL_TIMESTAMP }, { "date", SQL_DATE }, { "time", SQL_TIME },
-        { "interval", SQL_INTERVAL }, { "array", SQL_ARRAY }, { "map", SQL_MAP },
-        { "struct", SQL_STRUCT }, { "row", SQL_STRUCT } };
+        { "timestamp_ltz", SQL_TIMESTAMP }, { "datetime", SQL_TIMESTAMP }, { "date", SQL_DATE },
+        { "time", SQL_TIME }, { "interval", SQL_INTERVAL }, { "array", SQL_ARRAY },
+        { "map", SQL_MAP }, { "struct", SQL_STRUCT }, { "row", SQL_STRUCT } };
     struct sql_type type = sql_type_of(SQL_NULL);
     if (!parse_enter(parser))
         return type;
@@ -285,15 +242,13 @@ struct sql_type parse_type(struct sql_parser *parser)
             continue;
         type = sql_is_nested(sql_type_of(types[i].kind)) ? parse_nested(parser, types[i].kind)
                                                          : sql_type_of(types[i].kind);
-        if (type.kind == SQL_INTERVAL && parse_words(parser, "year", "to")) {
-            parse_need_word(parser, "month");
-            type.kind = SQL_MONTHS;
-        } else if (type.kind == SQL_DOUBLE)
+        if (type.kind == SQL_DOUBLE)
             (void)parse_word(parser, "precision");
         else if (!sql_is_nested(type) && parse_sign(parser, "(")) { /* the length of a VARCHAR */
             parser->token += parser->token->kind == TOKEN_NUMBER;
             parse_need_sign(parser, ")");
         }
+        parse_time_type(parser, &type);
     }
     parser->depth--;
     if (!type.kind)

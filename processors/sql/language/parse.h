@@ -65,7 +65,7 @@ bool parse_sees_name(const struct sql_parser *parser);
 /* Take a list of names in parentheses. */
 struct bytes *parse_names(struct sql_parser *parser, size_t *ret_count);
 struct bytes parse_string(struct sql_parser *parser, const char *what);
-/* Take 5 SECONDS or INTERVAL '5' SECOND, and return it in ms. */
+/* Take 5 SECONDS or INTERVAL '5' SECOND, and return it in ms. It must not be negative. */
 int64_t parse_interval(struct sql_parser *parser);
 /* Parse a text like '5 seconds' or '250ms'. Returns false if it is not valid. */
 bool sql_interval_text(struct bytes text, int64_t *ret_ms);

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "processors/sql/language/parse.h"
+#include "processors/sql/language/parse_time.h"
 #include "processors/sql/language/words.h"
 #include "protocol/text/c_locale.h"
 
@@ -58,18 +59,6 @@ static struct sql_expr *parse_number(struct sql_parser *parser)
     return number;
 }
 
-/* Return the literal after the words TIMESTAMP or DATE. */
-static struct sql_expr *parse_typed_text(struct sql_parser *parser, uint32_t at)
-{
-    struct sql_expr *text = literal(
-        parser, at, SQL_VARCHAR, value_text(parser->token->text.data, parser->token->text.len));
-    parser->token++;
-    struct sql_expr *cast = new_expr(parser, EXPR_CAST, at);
-    cast->type = sql_type_of(SQL_TIMESTAMP);
-    add_arg(parser, cast, text);
-    return cast;
-}
-
 /* Parse a literal. Returns NULL if the next token does not begin one. */
 static struct sql_expr *parse_literal(struct sql_parser *parser)
 {
@@ -88,18 +77,7 @@ static struct sql_expr *parse_literal(struct sql_parser *parser)
         return literal(parser, at, SQL_BOOLEAN, value_int(1));
     if (parse_word(parser, "false"))
         return literal(parser, at, SQL_BOOLEAN, value_int(0));
-    bool value_follows = parser->token < parser->last && (parser->token[1].kind == TOKEN_STRING ||
-                                                             parser->token[1].kind == TOKEN_NUMBER);
-    if (parse_sees_word(parser, 0, "interval") && value_follows) {
-        int64_t ms = parse_interval(parser);
-        return literal(parser, at, SQL_INTERVAL, value_int(ms));
-    }
-    if ((parse_sees_word(parser, 0, "timestamp") || parse_sees_word(parser, 0, "date")) &&
-        value_follows && parser->token[1].kind == TOKEN_STRING) {
-        parser->token++;
-        return parse_typed_text(parser, at);
-    }
-    return NULL;
+    return parse_time_literal(parser);
 }
 
 /* ---- calls ----------------------------------------------------------------------------------- */
@@ -148,6 +126,7 @@ static struct sql_expr *parse_call(struct sql_parser *parser)
         do
             add_arg(parser, call, parse_expr(parser));
         while (parse_sign(parser, ","));
+        parse_time_call(parser, call);
         parse_null_treatment(parser, call);
         if (parse_words(parser, "order", "by"))
             parse_call_order(parser, call);
@@ -271,7 +250,7 @@ static struct sql_expr *parse_primary(struct sql_parser *parser)
 
 /* ---- operators ------------------------------------------------------------------------------- */
 
-/* Parse what can follow a value: [index], .field, ::type, -> and ->>. */
+/* Parse what can follow a value: [index], .field, ::type, ->, ->> and AT TIME ZONE. */
 static struct sql_expr *parse_postfix(struct sql_parser *parser)
 {
     struct sql_expr *expr = parse_primary(parser);
@@ -295,6 +274,8 @@ static struct sql_expr *parse_postfix(struct sql_parser *parser)
             } else {
                 expr = new_call(parser, name, expr, parse_primary(parser));
             }
+        } else if (parse_at_time_zone(parser)) {
+            expr = new_call(parser, "at time zone", expr, parse_primary(parser));
         } else if (expr->kind != EXPR_LITERAL && parse_sign(parser, ".")) {
             struct bytes field = parse_name(parser, "the name of a field");
             expr = new_call(parser, ".", expr,

@@ -1,5 +1,6 @@
 /* parse_from.c - parses the relations of FROM: names, windows, joins. See parse.h. */
 #include "processors/sql/language/parse.h"
+#include "processors/sql/language/parse_time.h"
 #include "processors/sql/language/words.h"
 
 /* ---- windows --------------------------------------------------------------------------------- */
@@ -30,8 +31,15 @@ static void parse_partition(struct sql_parser *parser, struct sql_window *window
     }
 }
 
-/* Parse TUMBLE(TABLE t, DESCRIPTOR(time), size [, offset]),
- *       HOP(TABLE t, DESCRIPTOR(time), step, size [, offset]) or
+static void parse_zone(struct sql_parser *parser, struct sql_window *window)
+{
+    if (!parse_words(parser, "time", "zone"))
+        parse_expected(parser, "TIME ZONE 'name'");
+    window->zone_name = bytes_or_empty(parse_string(parser, "a zone such as 'Europe/Berlin'"));
+}
+
+/* Parse TUMBLE(TABLE t, DESCRIPTOR(time), size [, offset] [, TIME ZONE zone]),
+ *       HOP(TABLE t, DESCRIPTOR(time), step, size [, offset] [, TIME ZONE zone]) or
  *       SESSION(TABLE t [PARTITION BY columns], DESCRIPTOR(time), gap). */
 static void parse_window_function(struct sql_parser *parser, struct sql_from *from)
 {
@@ -62,8 +70,11 @@ static void parse_window_function(struct sql_parser *parser, struct sql_from *fr
         parse_need_sign(parser, ",");
         window->size_ms = parse_interval(parser);
     }
-    if (window->kind != WINDOW_SESSION && parse_sign(parser, ","))
-        window->offset_ms = parse_interval(parser);
+    if (window->kind != WINDOW_SESSION && !parse_sees_word(parser, 1, "time") &&
+        parse_sign(parser, ","))
+        window->offset_ms = parse_signed_interval(parser);
+    if (parse_sign(parser, ","))
+        parse_zone(parser, window);
     parse_need_sign(parser, ")");
 }
 
@@ -87,6 +98,8 @@ static void parse_window_clause(struct sql_parser *parser, struct sql_from *from
             window->step_ms = parse_interval(parser);
         else if (parse_words(parser, "grace", "period"))
             window->grace_ms = parse_interval(parser);
+        else if (parse_sees_word(parser, 0, "time"))
+            parse_zone(parser, window);
         else if (parse_word(parser, "retention"))
             (void)parse_interval(parser); /* ignored: the output topic keeps closed windows */
         else if (parse_word(parser, "size") || window->kind == WINDOW_SESSION)

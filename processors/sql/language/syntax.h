@@ -13,6 +13,7 @@ struct sql_query;
 struct sql_from;
 struct sql_function;
 struct sql_frame;
+struct zone;
 
 struct sql_place {
     uint32_t at, end; /* byte positions in the text */
@@ -118,6 +119,7 @@ struct sql_expr {
     bool distinct;     /* COUNT(DISTINCT x) */
     bool ignore_nulls; /* LAG(x) IGNORE NULLS */
     bool respect_nulls;
+    bool dialect_7; /* of a call with arguments: see SQL_DIALECT_7 */
     /* ORDER BY of an aggregate. Its expressions are the last `order_count` of `args`. */
     const struct sql_order *order;
     size_t order_count;
@@ -147,6 +149,8 @@ struct sql_window {
     struct sql_place place;
     struct sql_expr *time; /* NULL: the time attribute of the relation */
     int64_t size_ms, step_ms, offset_ms;
+    struct bytes zone_name;      /* TIME ZONE; null: none */
+    const struct zone *zone;     /* set by bind.h: see window.h */
     int64_t end_gap_ms;          /* of SESSION: window_end is this long after its last record */
     int64_t grace_ms;            /* -1: not given */
     struct sql_expr **partition; /* of SESSION */

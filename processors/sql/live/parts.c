@@ -123,10 +123,10 @@ bool live_parts_make(struct arena *arena, struct live_query *query, struct sql_e
         if (!from->relation)
             continue;
         bool stream = from->relation->kind == RELATION_STREAM;
-        /* If windows have an offset, the query must set the event time to shift it. */
+        /* If windows have an offset or a zone, the query must set the event time to shift it. */
         part->event_time = stream && (from->relation->time_column !=
                                              sql_pseudo_column(from->relation, PSEUDO_TS) ||
-                                         query->plan.offset_ms);
+                                         first->window.offset_ms || first->window.zone);
         if (from == first)
             continue;
         if (from->on && !find_equal(arena, part, from->on))

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "processors/sql/language/parse.h"
+#include "processors/sql/language/window.h"
 #include "processors/sql/language/words.h"
 #include "processors/sql/rows/writer.h"
 
@@ -115,7 +116,10 @@ int64_t live_window_time(
     const struct live_plan *plan, const struct sql_expr *column, int64_t start, int64_t end)
 {
     uint32_t which = column->column - plan->window->window_column;
-    return plan->offset_ms + (which == WINDOW_START ? start : end - (which == WINDOW_TIME));
+    const struct sql_window *window = &plan->window->window;
+    if (window->kind == WINDOW_SESSION) /* the engine's session ends 1 ms after its last record */
+        end += window->end_gap_ms - 1;
+    return sql_window_bound(window, which == WINDOW_START ? start : end) - (which == WINDOW_TIME);
 }
 
 static bool uses_window(const struct live_plan *plan, const struct sql_expr *expr)
@@ -149,11 +153,12 @@ static bool plan_window(struct planner *planner)
             "WATERMARK FOR, or use _ts");
     if (query->where && uses_window(plan, query->where))
         return refuse(planner, query->where->place, "conditions on a window belong into HAVING");
-    plan->grace_ms = window->grace_ms > 0 ? window->grace_ms : 0;
+    plan->grace_ms = window->grace_ms >= 0
+                         ? window->grace_ms
+                         : sql_window_default_grace(window, plan->statement->query);
     if (grace.data)
         (void)sql_interval_text(grace, &plan->grace_ms);
     plan->grace_ms += plan->window->relation->delay_ms;
-    plan->offset_ms = window->offset_ms;
     return true;
 }
 

@@ -58,7 +58,7 @@ struct live_plan {
 
     const struct sql_from *window; /* the relation with a window; or NULL */
     enum sql_emit emit;
-    int64_t grace_ms, offset_ms;
+    int64_t grace_ms;
 
     /* The GROUP BY expressions other than window columns. Their values are the key in the store. */
     size_t *key_groups;

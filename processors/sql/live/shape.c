@@ -4,6 +4,7 @@
 #include <xxhash.h>
 
 #include "processors/sql/language/parse.h"
+#include "processors/sql/language/window.h"
 
 /* The name of the last lines of a shape. */
 #define AGGREGATES "the aggregates"
@@ -110,6 +111,8 @@ static void write_windows(struct out *out, const struct live_plan *plan)
         return;
     out_printf(out, "%d %lld %lld %lld ", (int)window->kind, (long long)window->size_ms,
         (long long)window->step_ms, (long long)window->offset_ms);
+    if (window->zone)
+        out_printf(out, "%s ", zone_name(window->zone));
     write_expr(out, window->time);
 }
 

@@ -1,5 +1,6 @@
 /* task.c - see task.h. */
 #include "processors/sql/live/task.h"
+#include "processors/sql/language/window.h"
 #include "processors/sql/live/module.h"
 
 #include <errno.h>
@@ -288,25 +289,28 @@ int64_t live_result_time(const struct live_task *task, const mr_window *window)
 {
     const struct live_plan *plan = &task->query->plan;
     if (plan->window)
-        return window->end - 1 + plan->offset_ms;
+        return sql_window_bound(&plan->window->window, window->end) - 1;
     return task->newest ? task->newest : INT64_MIN;
 }
 
 /* Set task->time to the record's time. If a column holds the time, also pass it to the engine. */
 static int set_time(struct live_task *task, size_t part)
 {
-    int64_t offset_ms = task->query->plan.offset_ms;
+    const struct sql_from *windowed = task->query->plan.window;
     task->time = task->record[0].i;
     if (!task->query->parts[part].event_time)
         return MR_OK;
     struct sql_value time = sql_run(task->query->parts[part].from->time, &task->frame);
     task->frame.failed = false;
-    if (time.tag == VALUE_NULL || time.i - offset_ms < 0)
+    int64_t scaled = time.i;
+    if (windowed && time.tag != VALUE_NULL && zone_covers(time.i))
+        scaled = sql_window_scale(&windowed->window, time.i);
+    if (time.tag == VALUE_NULL || scaled < 0)
         return live_misfit(task, "the time of the record is missing, or before 1970");
     task->time = time.i;
     bool again = part > 0 && task->query->parts[part].input == task->query->parts[0].input;
     if (!again)
-        (void)task->task->h->event_time(task->task, time.i - offset_ms);
+        (void)task->task->h->event_time(task->task, scaled);
     return MR_OK;
 }
 

@@ -239,7 +239,7 @@ static int write_lists(struct live_task *task, const mr_window *window)
 {
     const struct live_plan *plan = &task->query->plan;
     struct out from = { 0 }, to = { 0 };
-    int64_t ts = window->end - 1 + plan->offset_ms;
+    int64_t ts = plan->window ? live_result_time(task, window) : window->end - 1;
     struct sql_value values[SQL_KEY_COLUMNS_MAX];
     int verdict = MR_OK;
     live_row_key(&from, ROW_LIST);

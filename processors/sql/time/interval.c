@@ -5,6 +5,7 @@
 
 #include "protocol/text/c_locale.h"
 #include "protocol/text/quantity.h"
+#include "protocol/text/trim.h"
 
 static const char too_long[] = "the interval is too long";
 static const char no_interval[] =
@@ -68,21 +69,27 @@ static const char *number_fault(struct bytes number, struct unit unit)
                                   : "an interval of months is a whole number of months";
 }
 
+const char *interval_sum(struct interval *sum, struct interval part)
+{
+    int64_t max = part.unit == INTERVAL_MS ? INTERVAL_MS_MAX : INTERVAL_MONTHS_MAX;
+    if (sum->unit && sum->unit != part.unit)
+        return "an interval can't have both months and days or smaller units: add two intervals "
+               "to the time, one after the other";
+    sum->unit = part.unit;
+    if (__builtin_add_overflow(sum->count, part.count, &sum->count))
+        return too_long;
+    return sum->count > max || sum->count < -max ? too_long : NULL;
+}
+
 static const char *add_units(struct interval *sum, struct bytes number, struct unit unit)
 {
-    int64_t count, max = unit.of == INTERVAL_MS ? INTERVAL_MS_MAX : INTERVAL_MONTHS_MAX;
+    int64_t count;
     if (!unit.of)
         return "the unit of an interval is MILLISECOND, SECOND, MINUTE, HOUR, DAY, WEEK, MONTH, "
                "QUARTER or YEAR";
     if (quantity_scale(number, unit.factor, &count) || count % unit.divisor)
         return number_fault(number, unit);
-    if (sum->unit && sum->unit != unit.of)
-        return "an interval can't have both months and days or smaller units: add two intervals "
-               "to the time, one after the other";
-    sum->unit = unit.of;
-    if (__builtin_add_overflow(sum->count, count / unit.divisor, &sum->count))
-        return too_long;
-    return sum->count > max || sum->count < -max ? too_long : NULL;
+    return interval_sum(sum, (struct interval){ count / unit.divisor, unit.of });
 }
 
 static struct bytes after(struct bytes text, size_t len)
@@ -90,18 +97,9 @@ static struct bytes after(struct bytes text, size_t len)
     return bytes_of(text.data + len, text.len - len);
 }
 
-static struct bytes trimmed(struct bytes text)
-{
-    while (text.len && c_isspace(text.data[0]))
-        text = after(text, 1);
-    while (text.len && c_isspace(text.data[text.len - 1]))
-        text.len--;
-    return text;
-}
-
 const char *interval_add(struct interval *sum, struct bytes number, struct bytes unit)
 {
-    return add_units(sum, trimmed(number), unit_of(unit));
+    return add_units(sum, text_trim(number), unit_of(unit));
 }
 
 /* Take the characters at the start of a text that are in `set`. */
@@ -172,7 +170,7 @@ const char *interval_read_fields(
     if (from >= to || to == FIELDS || fields[from].unit.of != fields[to].unit.of)
         return "the fields of an interval are YEAR TO MONTH, or two of DAY, HOUR, MINUTE and "
                "SECOND in this order";
-    return read_fields(trimmed(text), from, to, ret);
+    return read_fields(text_trim(text), from, to, ret);
 }
 
 /* ---- texts with units ------------------------------------------------------------------------ */
@@ -204,25 +202,22 @@ static const char *add_clock(struct interval *sum, struct bytes text)
         colons += text.data[i] == ':';
     const char *fault =
         read_fields(text, FIELD_HOUR, colons == 1 ? FIELD_MINUTE : FIELD_SECOND, &clock);
-    if (fault)
-        return fault;
-    sum->count += clock.count;
-    return add_units(sum, bytes_text("0"), fields[FIELD_SECOND].unit);
+    return fault ? fault : interval_sum(sum, clock);
 }
 
 const char *interval_read(struct bytes text, struct interval *ret)
 {
-    text = trimmed(text);
+    text = text_trim(text);
     *ret = (struct interval){ 0 };
     if (text.len && c_toupper(text.data[0]) == 'P')
         return read_iso(after(text, 1), ret);
     const char *fault = text.len ? NULL : no_interval;
     while (text.len && !fault) {
         struct bytes number = take(&text, "+-0123456789.:");
-        struct bytes unit = text = trimmed(text);
+        struct bytes unit = text = text_trim(text);
         for (unit.len = 0; unit.len < text.len && c_isalpha(text.data[unit.len]);)
             unit.len++;
-        text = trimmed(after(text, unit.len));
+        text = text_trim(after(text, unit.len));
         if (!number.len)
             fault = no_interval;
         else if (unit.len)

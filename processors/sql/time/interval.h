@@ -19,7 +19,9 @@ struct interval {
 
 /* Return whether a word is a unit, such as DAY, days or ms. */
 bool interval_is_unit(struct bytes word);
-/* Add `number` times `unit` to an interval, which starts zeroed. */
+/* Add a part to an interval, which starts zeroed. */
+const char *interval_sum(struct interval *sum, struct interval part);
+/* Add `number` times `unit` in the same way. */
 const char *interval_add(struct interval *sum, struct bytes number, struct bytes unit);
 /* Read '5s', '1 year 2 months', '1 day 02:30:00', 'PT1M30S', or a bare number of ms. */
 const char *interval_read(struct bytes text, struct interval *ret);

@@ -121,13 +121,13 @@ TEST(live, keeps_groups)
             FORM_TABLE,
             "out {\"user\":\"ann\",\"window_start\":\"1970-01-01T00:16:40.000Z\"} "
             "{\"user\":\"ann\",\"window_start\":\"1970-01-01T00:16:40.000Z\","
-            "\"window_end\":\"1970-01-01T00:16:40.001Z\",\"m\":1}\n"
+            "\"window_end\":\"1970-01-01T00:16:40.000Z\",\"m\":1}\n"
             "out {\"user\":\"ann\",\"window_start\":\"1970-01-01T00:16:55.000Z\"} "
             "{\"user\":\"ann\",\"window_start\":\"1970-01-01T00:16:55.000Z\","
-            "\"window_end\":\"1970-01-01T00:16:55.001Z\",\"m\":3}\n"
+            "\"window_end\":\"1970-01-01T00:16:55.000Z\",\"m\":3}\n"
             "out {\"user\":\"bob\",\"window_start\":\"1970-01-01T00:16:41.000Z\"} "
             "{\"user\":\"bob\",\"window_start\":\"1970-01-01T00:16:41.000Z\","
-            "\"window_end\":\"1970-01-01T00:16:41.001Z\",\"m\":2}\n" },
+            "\"window_end\":\"1970-01-01T00:16:41.000Z\",\"m\":2}\n" },
     };
     CHECK_EXAMPLES(examples);
 }
