@@ -129,6 +129,29 @@ static void return_values(struct sql_binder *binder, struct sql_expr *expr, bool
     expr->names[0] = inner->names[0]; /* the default name of the column */
 }
 
+/* Return whether the result of an aggregate depends on the order of its values. */
+static bool sorts_values(const struct sql_expr *expr)
+{
+    enum sql_aggregate_kind kind = (enum sql_aggregate_kind)expr->aggregate;
+    bool distinct = expr->distinct || expr->function->variant & AGGREGATE_DISTINCT;
+    return kind == AGGREGATE_MIN || kind == AGGREGATE_MAX || kind == AGGREGATE_TOPK ||
+           kind == AGGREGATE_PERCENTILE_DISC || kind == AGGREGATE_MODE ||
+           (kind == AGGREGATE_COLLECT_LIST && distinct);
+}
+
+static void order_aggregate(struct sql_binder *binder, struct sql_expr *expr)
+{
+    struct sql_type type = expr->args[0]->type;
+    if (expr->function->variant & (AGGREGATE_BY_LEAST | AGGREGATE_BY_GREATEST))
+        expr->args[1] = bind_ordered(binder, expr->args[1]);
+    for (size_t i = expr->arg_count - expr->order_count; i < expr->arg_count; i++)
+        expr->args[i] = bind_ordered(binder, expr->args[i]);
+    if (!sql_is_nested(type) || !sorts_values(expr))
+        return;
+    expr->args[0] = bind_ordered(binder, expr->args[0]);
+    return_values(binder, expr, !sql_type_equal(expr->type, type));
+}
+
 static bool is_one_of(struct bytes name, const char *const *words)
 {
     while (*words && !word_equal(name, *words))
@@ -142,12 +165,9 @@ void bind_nested_order(struct sql_binder *binder, struct sql_expr *expr)
     static const char *const extremes[] = { "greatest", "least", NULL };
     if (*binder->error->text || expr->kind != EXPR_CALL || !expr->arg_count)
         return;
-    bool topk = expr->aggregate == AGGREGATE_TOPK;
-    if (topk || expr->aggregate == AGGREGATE_MIN || expr->aggregate == AGGREGATE_MAX) {
-        if (binder->dialect_7 || !sql_is_nested(expr->args[0]->type))
-            return;
-        expr->args[0] = bind_ordered(binder, expr->args[0]);
-        return_values(binder, expr, topk);
+    if (expr->aggregate) {
+        if (!binder->dialect_7)
+            order_aggregate(binder, expr);
         return;
     }
     bool extreme = is_one_of(expr->names[0], extremes);

@@ -119,6 +119,10 @@ TEST(nested, order_goes_by_contents)
     check("(a ARRAY<DOUBLE>)", lines, "SELECT MIN(a), MAX(a), TOPK(a, 2) FROM t WHERE a < [11]",
         "[-1.0]|[10.0]|[[10.0],[9.0,1.0]]\n");
     check("(a ARRAY<BIGINT>)", lines,
+        "SELECT MAX_BY(_offset, a), ARRAY_AGG(_offset ORDER BY a || SEQUENCE(0, 9)), MEDIAN(a), "
+        "QUANTILE(a, [0, 0.5]), COLLECT_SET(a) FROM t WHERE _offset < 3",
+        "0|[2,1,0]|[9,1]|[[9],[9,1]]|[[9],[9,1],[10]]\n");
+    check("(a ARRAY<BIGINT>)", lines,
         "CREATE TABLE o AS SELECT 'k' AS k, MAX(a) FROM t WHERE a[1] > 0 GROUP BY 'k'",
         "o k {\"k\":\"k\",\"MAX\":[10]}\n");
 }
