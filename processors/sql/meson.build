@@ -1,6 +1,7 @@
 # SQL: see README.md.
 sqlite_dep = dependency('sqlite3')
 crypto_dep = dependency('libcrypto', version: '>=3.0')
+subdir('adhoc/operators')
 subdir('functions')
 sql_lib = static_library('sql',
   'adhoc/csv.c',
@@ -9,17 +10,12 @@ sql_lib = static_library('sql',
   'adhoc/file.c',
   'adhoc/group_table.c',
   'adhoc/groups.c',
+  sql_operator_files,
   'adhoc/result.c',
   'adhoc/rows.c',
   'adhoc/run.c',
   'adhoc/scan.c',
   'adhoc/shape.c',
-  'adhoc/sqlite.c',
-  'adhoc/sqlite_call.c',
-  'adhoc/sqlite_function.c',
-  'adhoc/sqlite_groups.c',
-  'adhoc/sqlite_table.c',
-  'adhoc/sqlite_text.c',
   'adhoc/text_rows.c',
   'catalog/catalog.c',
   'catalog/declaration.c',

@@ -30,6 +30,7 @@ ORDER = {
     "processors/state": [".", "tables", "windows"],
     "processors/sql": ["time", "language", "functions", "rows", "catalog", "live", "adhoc", "session"],
     "processors/isolation": [". statements"],
+    "processors/sql/adhoc": [". operators"],
     "processors/engine": [". runner rescale"],
     "broker": ["include", "config", "request", "persistence", "authentication", "authorization", "quotas",
                "transactions", "groups", "records", "shares", "internal_topics", "topics", "sql", "tls", "network",

@@ -206,6 +206,7 @@ static bool add_with_lists(
     for (size_t i = 0; i < aggregates->count; i++) {
         const struct sql_aggregate *aggregate = &aggregates->items[i];
         groups->entry.len = 0;
+        record = groups->records ? groups->records + 3 * i : record;
         if (value_is_null(values[i]))
             continue;
         if (aggregate->list == LIST_NONE)
@@ -271,17 +272,24 @@ bool sql_groups_merge(struct sql_groups *groups, const struct sql_groups *from)
     return true;
 }
 
+struct sql_entries sql_group_state(const struct sql_groups *groups, struct sql_group *group,
+    size_t index, struct sql_cell *ret_cell)
+{
+    const struct sql_aggregate *aggregate = &groups->aggregates->items[index];
+    const int64_t *counts = group_value(&groups->table, group);
+    *ret_cell = groups->counts ? (struct sql_cell){ .count = counts[index] }
+                               : cells_of(groups, group)[index];
+    if (aggregate->list == LIST_NONE)
+        return (struct sql_entries){ NULL, NULL };
+    return sql_list_entries(aggregate, &lists_of(groups, group)[index]);
+}
+
 void sql_group_values(const struct sql_groups *groups, struct sql_group *group,
     struct sql_frame *frame, struct sql_value *ret)
 {
-    const int64_t *counts = group_value(&groups->table, group);
     for (size_t i = 0; i < groups->aggregates->count; i++) {
-        const struct sql_aggregate *aggregate = &groups->aggregates->items[i];
-        struct sql_cell cell = { .count = groups->counts ? counts[i] : 0 };
-        struct sql_entries entries = { NULL, NULL };
-        if (aggregate->list != LIST_NONE)
-            entries = sql_list_entries(aggregate, &lists_of(groups, group)[i]);
-        ret[i] = sql_aggregate_value(
-            aggregate, groups->counts ? &cell : &cells_of(groups, group)[i], entries, frame);
+        struct sql_cell cell;
+        struct sql_entries entries = sql_group_state(groups, group, i, &cell);
+        ret[i] = sql_aggregate_value(&groups->aggregates->items[i], &cell, entries, frame);
     }
 }

@@ -28,6 +28,8 @@ struct sql_groups {
     const struct sql_aggregates *aggregates;
     struct group_table table;
     bool counts;
+    /* If not NULL, each aggregate has its own `record` for sql_groups_add here. */
+    const struct sql_value *records;
     struct out key, entry;
     /* Rows whose groups are being prefetched. They are added a few rows later. */
     struct sql_pending {
@@ -51,6 +53,9 @@ bool sql_groups_finish(struct sql_groups *groups);
 bool sql_groups_add_total(struct sql_groups *groups);
 /* Merge all groups of `from`, which may then be freed. Returns false if memory is used up. */
 bool sql_groups_merge(struct sql_groups *groups, const struct sql_groups *from);
+/* Return the list that a group has for one aggregate, and its cell in *ret_cell. */
+struct sql_entries sql_group_state(const struct sql_groups *groups, struct sql_group *group,
+    size_t index, struct sql_cell *ret_cell);
 /* Compute the values of the aggregates. */
 void sql_group_values(const struct sql_groups *groups, struct sql_group *group,
     struct sql_frame *frame, struct sql_value *ret);

@@ -391,37 +391,35 @@ static int open_file(struct sql_scanner *scanner)
 
 /* ---- rows ------------------------------------------------------------------------------------ */
 
-/* Set the columns of the next window that contains the record. Returns false if there is none. */
-static bool next_window(struct sql_rows *rows)
+struct sql_windows sql_windows_of(const struct sql_window *window, struct sql_value time)
 {
-    const struct sql_from *from = rows->scanner->from;
+    if (time.tag == VALUE_NULL || !zone_covers(time.i))
+        return (struct sql_windows){ 0 };
+    int64_t scaled = sql_window_scale(window, time.i), since = scaled % window->step_ms;
+    return (struct sql_windows){ scaled, scaled - since - (since < 0 ? window->step_ms : 0), true };
+}
+
+bool sql_windows_next(
+    struct sql_windows *windows, const struct sql_from *from, struct sql_value *row)
+{
     const struct sql_window *window = &from->window;
-    if (!rows->in_windows || rows->window_start <= rows->window_time - window->size_ms) {
-        rows->in_windows = false;
+    if (!windows->begun || windows->start <= windows->time - window->size_ms)
         return false;
-    }
-    struct sql_value *columns = rows->reader.values + from->window_column;
-    columns[WINDOW_START] = value_int(sql_window_bound(window, rows->window_start));
-    columns[WINDOW_END] = value_int(sql_window_bound(window, rows->window_start + window->size_ms));
+    struct sql_value *columns = row + from->window_column;
+    columns[WINDOW_START] = value_int(sql_window_bound(window, windows->start));
+    columns[WINDOW_END] = value_int(sql_window_bound(window, windows->start + window->size_ms));
     columns[WINDOW_TIME] = value_int(columns[WINDOW_END].i - 1);
-    rows->window_start -= window->step_ms;
+    windows->start -= window->step_ms;
     return true;
 }
 
 /* Begin with the windows of a record. */
 static bool first_window(struct sql_rows *rows, struct sql_frame *frame)
 {
-    const struct sql_window *window = &rows->scanner->from->window;
-    frame->rows[rows->scanner->from->index] = rows->reader.values;
-    struct sql_value time = sql_run(window->time, frame);
-    if (time.tag == VALUE_NULL || !zone_covers(time.i))
-        return false;
-    time.i = sql_window_scale(window, time.i);
-    int64_t since = time.i % window->step_ms;
-    rows->window_time = time.i;
-    rows->window_start = time.i - since - (since < 0 ? window->step_ms : 0);
-    rows->in_windows = true;
-    return next_window(rows);
+    const struct sql_from *from = rows->scanner->from;
+    frame->rows[from->index] = rows->reader.values;
+    rows->windows = sql_windows_of(&from->window, sql_run(from->window.time, frame));
+    return sql_windows_next(&rows->windows, from, rows->reader.values);
 }
 
 static bool read_row(struct sql_rows *rows, const struct record_view *view)
@@ -451,7 +449,7 @@ bool sql_rows_next(struct sql_rows *rows)
         return next_line(rows);
     if (from->relation->kind == RELATION_FILE)
         return next_file_row(rows);
-    if (rows->in_windows && next_window(rows))
+    if (rows->windows.begun && sql_windows_next(&rows->windows, from, rows->reader.values))
         return true;
     while (!rows->reader.status && next_record(rows, &view)) {
         if (!read_row(rows, &view))
@@ -496,6 +494,7 @@ static int find_newest(struct sql_scanner *scanner)
     struct record_view view;
     size_t size = scanner->count * sizeof(*all), bytes = 0;
     size_t limit = NEWEST_SHARE * scanner->run->memory_max;
+    uint64_t records = atomic_load(&scanner->run->records);
     struct sql_offsets *copy = mem_alloc(size + 1);
     memcpy(copy, all, size);
     scanner->partitions = copy;
@@ -514,7 +513,7 @@ static int find_newest(struct sql_scanner *scanner)
     scanner->partitions = all;
     scanner->newest = newest;
     scanner->next = 0;
-    atomic_store(&scanner->run->records, 0);
+    atomic_store(&scanner->run->records, records);
     return scanner->status;
 }
 

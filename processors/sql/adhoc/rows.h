@@ -65,6 +65,16 @@ void sql_scanner_read_ahead(struct sql_scanner *scanner, bool on);
  * error text of the run. */
 void sql_scanner_stop(struct sql_scanner *scanner, int status, const char *message);
 
+/* An iterator over the windows of TUMBLE or HOP that contain a time. A zeroed one has none left. */
+struct sql_windows {
+    int64_t time, start; /* `start` is that of the next window */
+    bool begun;
+};
+struct sql_windows sql_windows_of(const struct sql_window *window, struct sql_value time);
+/* Set the columns of the next window in a row of the relation. Returns false if there is none. */
+bool sql_windows_next(
+    struct sql_windows *windows, const struct sql_from *from, struct sql_value *row);
+
 /* An iterator over the rows of a scanner. Each thread has its own. */
 struct sql_rows {
     struct sql_scanner *scanner;
@@ -79,8 +89,7 @@ struct sql_rows {
     bool has_chunk, in_batch;
     struct sql_header *headers;
     size_t header_capacity;
-    int64_t window_start, window_time; /* of the next window of the current record */
-    bool in_windows;
+    struct sql_windows windows; /* of the current record */
     struct sql_scratch *scratch;
 };
 void sql_rows_init(struct sql_rows *rows, struct sql_scanner *scanner, struct sql_scratch *scratch);

@@ -5,6 +5,15 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "processors/sql/adhoc/operators/plan.h"
+#include "protocol/base/mem.h"
+
+/* A query that the operators run. */
+struct sql_plan {
+    struct executor executor;
+    struct sql_op *result;
+};
+
 int sql_run_fails(struct sql_run *run, int status, const char *format, ...)
 {
     va_list args;
@@ -35,7 +44,7 @@ void sql_run_misfit(struct sql_run *run, const char *reason)
         (void)snprintf(run->misfit, sizeof(run->misfit), "%s", reason);
 }
 
-/* Reset the counters before SQLite runs the query again. */
+/* Reset the counters before the operators run the query again. */
 static void begin_again(struct sql_run *run)
 {
     atomic_store(&run->memory, 0);
@@ -55,19 +64,36 @@ static int begin(struct sql_run *run)
     if (run->engine == ENGINE_SCAN)
         return sql_run_lacks_memory(run, "the query", run->memory_max);
     begin_again(run);
-    return sqlite_query_open(run);
+    run->plan = mem_alloc(sizeof(*run->plan));
+    executor_init(&run->plan->executor, run);
+    run->plan->result = plan_statement(&run->plan->executor, NULL);
+    op_open(run->plan->result);
+    return run->plan->executor.status;
+}
+
+static int pass_rows(struct sql_run *run, struct sql_plan *plan)
+{
+    plan->executor.stack = (uintptr_t)__builtin_frame_address(0);
+    while (op_next(plan->result) && executor_continues(&plan->executor)) {
+        if (!run->row(run->context, plan->result->values))
+            return 1;
+    }
+    return plan->executor.status;
 }
 
 int sql_run_next(struct sql_run *run)
 {
-    int r = run->scan || run->sqlite ? 0 : begin(run);
+    int r = run->scan || run->plan ? 0 : begin(run);
     if (r)
         return r;
-    return run->scan ? sql_scan_next(run) : sqlite_query_next(run);
+    return run->scan ? sql_scan_next(run) : pass_rows(run, run->plan);
 }
 
 void sql_run_done(struct sql_run *run)
 {
     sql_scan_close(run);
-    sqlite_query_close(run);
+    if (run->plan)
+        executor_done(&run->plan->executor);
+    mem_free(run->plan);
+    run->plan = NULL;
 }

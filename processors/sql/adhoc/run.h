@@ -2,10 +2,11 @@
  * run.h - runs an ad-hoc query: a SELECT that ends.
  *
  * It reads the records that its topics have when it begins. Common queries (one relation with
- * WHERE, GROUP BY, ORDER BY and LIMIT) run on several threads, in scan.c. SQLite runs all other
- * queries. It also takes over when groups or rows exceed the memory limit, because it can spill
- * them to temporary files. Even then scan.c computes the subqueries with groups. Both engines give
- * the same result. Only the list of an aggregate such as COLLECT_LIST must fit into memory.
+ * WHERE, GROUP BY, ORDER BY and LIMIT) run on several threads, in scan.c. The operators of
+ * operators/ run all other queries. They also take over when groups or rows exceed the memory
+ * limit, because they can move them to a temporary file. Even then scan.c computes the subqueries
+ * with groups. Both engines give the same result. Only the list of an aggregate such as
+ * COLLECT_LIST must fit into memory.
  */
 #ifndef SQL_RUN_H
 #define SQL_RUN_H
@@ -21,7 +22,7 @@ enum { SQL_THREADS_MAX = 16 };
 enum sql_engine {
     ENGINE_ANY,
     ENGINE_SCAN,   /* use only scan.c, and refuse other queries; for tests */
-    ENGINE_SQLITE, /* use SQLite for all queries; for tests */
+    ENGINE_SQLITE, /* use the operators for all queries; for tests */
 };
 
 struct sql_run {
@@ -54,7 +55,7 @@ struct sql_run {
     atomic_flag misfit_lock;
     const struct sql_run *outer; /* for a subquery: the enclosing run; otherwise NULL */
     struct sql_scan *scan;
-    struct sqlite_query *sqlite;
+    struct sql_plan *plan;
 };
 
 /* Compute the next rows, and pass them to run->row until that returns false. The first call starts
@@ -68,15 +69,10 @@ void sql_run_done(struct sql_run *run);
 
 /* Return whether scan.c can run the query. */
 bool sql_scan_fits(const struct sql_query *query);
-/* Return whether scan.c runs a subquery, whose result SQLite then reads. */
-bool sql_scan_fits_subquery(const struct sql_query *query);
 /* Start the query. Returns -E2BIG, before any row is passed on, if it exceeds its memory limit. */
 int sql_scan_open(struct sql_run *run) MUST_CHECK;
 int sql_scan_next(struct sql_run *run) MUST_CHECK;
 void sql_scan_close(struct sql_run *run);
-int sqlite_query_open(struct sql_run *run) MUST_CHECK;
-int sqlite_query_next(struct sql_run *run) MUST_CHECK;
-void sqlite_query_close(struct sql_run *run);
 /* Return whether the query must end. */
 static inline bool sql_run_cancelled(const struct sql_run *run)
 {

@@ -31,11 +31,6 @@ bool sql_scan_fits(const struct sql_query *query)
     return true;
 }
 
-bool sql_scan_fits_subquery(const struct sql_query *query)
-{
-    return query->grouped && !query->correlated && sql_scan_fits(query);
-}
-
 /* ---- one thread ------------------------------------------------------------------------------ */
 
 /* An array of UNNEST. */

@@ -122,6 +122,5 @@ struct sql_value run_cast_as_written(const struct sql_expr *expr, struct sql_fra
 struct sql_value run_in(const struct sql_expr *expr, struct sql_frame *frame);
 struct sql_value run_group(const struct sql_expr *expr, struct sql_frame *frame);
 struct sql_value run_aggregate(const struct sql_expr *expr, struct sql_frame *frame);
-struct sql_value run_parameter(const struct sql_expr *expr, struct sql_frame *frame);
 
 #endif

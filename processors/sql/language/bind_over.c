@@ -200,6 +200,4 @@ void bind_over(struct sql_binder *binder, struct sql_expr *expr)
         bind_frame(binder, over, expr->place);
     if (!expr->aggregate)
         bind_window_function(binder, expr);
-    else if (expr->aggregate > AGGREGATE_MAX || expr->distinct)
-        bind_fail(binder, expr->place, "this aggregate can't have OVER");
 }

@@ -263,6 +263,7 @@ static void convert_outputs(
 {
     for (size_t i = 0; i < query->item_count && !*binder->error->text; i++) {
         query->items[i].expr = bind_cast(binder, query->items[i].expr, first->columns[i].type);
+        query->outputs[i] = query->items[i].expr;
         query->columns[i].type = first->columns[i].type;
     }
 }

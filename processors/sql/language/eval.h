@@ -41,7 +41,6 @@ static inline void sql_scratch_reset(struct sql_scratch *scratch)
 struct sql_frame {
     const struct sql_value *rows[SQL_FROM_MAX];  /* by sql_from.index */
     const struct sql_value *groups, *aggregates; /* the values of the current group */
-    const struct sql_value *parameters;          /* see run_parameter in sqlite_call.c */
     struct sql_scratch scratch;
     int64_t now_ms;
     uint64_t sequence; /* grows with each row that an aggregate takes, to keep their order */

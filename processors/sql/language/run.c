@@ -21,11 +21,6 @@ struct sql_value run_aggregate(const struct sql_expr *expr, struct sql_frame *fr
     return frame->aggregates[expr->column];
 }
 
-struct sql_value run_parameter(const struct sql_expr *expr, struct sql_frame *frame)
-{
-    return frame->parameters[expr->column];
-}
-
 struct sql_value run_case(const struct sql_expr *expr, struct sql_frame *frame)
 {
     size_t i = 0;

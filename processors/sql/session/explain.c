@@ -6,7 +6,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "processors/sql/adhoc/rows.h"
+#include "processors/sql/adhoc/operators/plan.h"
 #include "processors/sql/language/parse.h"
 #include "processors/sql/live/parts.h"
 #include "processors/sql/session/replace.h"
@@ -50,44 +50,52 @@ static void explain_range(struct out *text, const struct sql_needed *needed)
     }
 }
 
-static void explain_from(
-    struct out *rows, const struct sql_query *query, const struct sql_from *from)
+static void explain_read(void *rows, const struct sql_from *from, const struct sql_needed *needed)
 {
     struct out text = { 0 };
     const struct sql_relation *relation = from->relation;
-    if (relation && relation->kind == RELATION_LIST)
+    if (relation->kind == RELATION_LIST) {
         out_printf(&text, "read the list system.%.*s", (int)relation->name.len,
             (const char *)relation->name.data);
-    if (relation && relation->topic.data) {
-        struct sql_needed needed = SQL_NEEDED_ALL;
-        if (query->where && !from->join)
-            sql_needed_by(&needed, from, query->where);
-        out_printf(&text, "read %s of the topic %.*s",
+    } else {
+        out_printf(&text, "read %s of the %s %.*s",
             relation->kind == RELATION_TABLE ? "the newest record of each key" : "the records",
-            (int)relation->topic.len, (const char *)relation->topic.data);
-        explain_range(&text, &needed);
+            relation->kind == RELATION_FILE ? "file" : "topic", (int)relation->topic.len,
+            (const char *)relation->topic.data);
+        explain_range(&text, needed);
     }
-    if (text.len)
-        sql_explain_step(rows, "%.*s", (int)text.len, (const char *)text.data);
+    sql_explain_step(rows, "%.*s", (int)text.len, (const char *)text.data);
     out_done(&text);
-    if (from->kind != FROM_QUERY)
-        return;
-    for (const struct sql_from *inner = from->query->from; inner; inner = inner->next)
-        explain_from(rows, from->query, inner);
-    if (sql_scan_fits_subquery(from->query))
-        sql_explain_step(rows,
-            "compute the groups of the subquery on a thread for each processor of the machine");
+}
+
+static void explain_other(void *rows, const char *text)
+{
+    sql_explain_step(rows, "%s", text);
+}
+
+static void explain_operators(struct out *rows, const struct sql_query *query)
+{
+    struct sql_run run = { .query = query, .memory_max = SQL_MEMORY_DEFAULT };
+    struct executor executor;
+    executor_init(&executor, &run);
+    (void)plan_statement(&executor, &(struct plan_steps){ explain_read, explain_other, rows });
+    if (executor.status)
+        sql_explain_step(rows, "refuse the query: %s", run.error);
+    else
+        sql_explain_step(rows, "compute the result on one thread");
+    executor_done(&executor);
 }
 
 void sql_explain_select(struct out *rows, const struct sql_query *query)
 {
-    bool scans = sql_scan_fits(query);
-    for (const struct sql_from *from = query->from; from; from = from->next)
-        explain_from(rows, query, from);
-    if (!scans) {
-        sql_explain_step(rows, "let SQLite compute the result, on one thread");
+    struct sql_needed needed = SQL_NEEDED_ALL;
+    if (!sql_scan_fits(query)) {
+        explain_operators(rows, query);
         return;
     }
+    if (query->where)
+        sql_needed_by(&needed, query->from, query->where);
+    explain_read(rows, query->from, &needed);
     if (query->where)
         sql_explain_step(rows, "keep the rows for which WHERE is true");
     if (query->grouped)

@@ -42,10 +42,10 @@ def _value(text, type_name):
         return text
 
 
-def select(broker, text):
+def select(broker, text, **members):
     """Execute a statement in a broker. Return its rows with the values that DuckDB would give, and the number of rows
-    that it has skipped. Raise Refused after an error."""
-    status, page = broker.ask("POST", "/v1/sql", {"sql": text, "text": True, "rows": 10000})
+    that it has skipped. Raise Refused after an error. `members` are added to the request."""
+    status, page = broker.ask("POST", "/v1/sql", {"sql": text, "text": True, "rows": 10000, **members})
     columns, rows = page.get("columns", []), []
     while status == 200:
         rows += [tuple(_value(cell, column["type"]) for cell, column in zip(row, columns))
