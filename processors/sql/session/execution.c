@@ -77,12 +77,12 @@ struct file_context {
     bool *named;
 };
 
-static const struct sql_relation *declare_file(const void *context, struct arena *arena,
-    struct bytes function, struct bytes path, struct sql_error *error)
+static const struct sql_relation *declare_file(
+    const void *context, struct arena *arena, const struct sql_from *from, struct sql_error *error)
 {
     const struct file_context *files = context;
     *files->named = true;
-    return sql_file_declare(files->source, arena, function, path, error);
+    return sql_file_declare(files->source, arena, from, error);
 }
 
 /* Bind the query. Without a source it can't name files. */
