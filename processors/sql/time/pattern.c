@@ -27,7 +27,6 @@ static const struct letter {
     { 'M', 3, 3, PATTERN_MONTH, STYLE_SHORT },
     { 'M', 4, 4, PATTERN_MONTH, STYLE_LONG },
     { 'M', 5, 5, PATTERN_MONTH, STYLE_NARROW },
-    { 'F', 1, 1, PATTERN_WEEK_OF_MONTH, STYLE_ZEROS },
     { 'D', 1, 3, PATTERN_DAY_OF_YEAR, STYLE_ZEROS },
     { 'd', 1, 2, PATTERN_DAY, STYLE_ZEROS },
     { 'E', 1, 3, PATTERN_WEEKDAY, STYLE_SHORT },
@@ -78,7 +77,7 @@ static void add(struct compiler *compiler, struct pattern_part part)
         fail(compiler, part.text, "is a part of a date, which a TIME does not have");
     if ((compiler->flags & (PATTERN_READS | PATTERN_LENIENT)) == PATTERN_READS &&
         (part.style == STYLE_NARROW || part.field == PATTERN_CENTURY ||
-            (part.field >= PATTERN_SUNDAY_WEEK && part.field <= PATTERN_WEEK_OF_MONTH)))
+            (part.field >= PATTERN_SUNDAY_WEEK && part.field <= PATTERN_MONDAY_WEEK)))
         fail(compiler, part.text, "can be written, but not read");
     compiler->has |= UINT64_C(1) << part.field;
     if (last && last->field == PATTERN_TEXT && part.field == PATTERN_TEXT &&
@@ -116,7 +115,7 @@ static void add_letters(struct compiler *compiler, struct bytes run)
         return;
     }
     refuse(compiler, run,
-        strchr("wWec", c) ? "depends on a country's weeks: strftime has those of ISO 8601 as %V"
+        strchr("wWFec", c) ? "depends on a country's weeks: strftime has those of ISO 8601 as %V"
                           : "is not supported; plain text belongs in single quotes");
 }
 

@@ -30,7 +30,6 @@ enum pattern_field {
     PATTERN_ISO_WEEK,
     PATTERN_SUNDAY_WEEK,
     PATTERN_MONDAY_WEEK,
-    PATTERN_WEEK_OF_MONTH, /* 1 for its first seven days */
     PATTERN_DAY_OF_YEAR,
     PATTERN_DAY,
     PATTERN_WEEKDAY,    /* Monday is 1 */

@@ -8,7 +8,7 @@ int64_t pattern_value(enum pattern_field field, int64_t local)
 {
     static const uint8_t units[PATTERN_OFFSET] = { UNIT_YEAR, UNIT_YEAR, UNIT_YEAR, UNIT_YEAR,
         UNIT_YEAR, UNIT_YEAR, UNIT_ISOYEAR, UNIT_QUARTER, UNIT_MONTH, UNIT_WEEK, UNIT_DOY, UNIT_DOY,
-        UNIT_DAY, UNIT_DOY, UNIT_DAY, UNIT_ISODOW, UNIT_DOW, UNIT_EPOCH, UNIT_HOUR, UNIT_HOUR,
+        UNIT_DOY, UNIT_DAY, UNIT_ISODOW, UNIT_DOW, UNIT_EPOCH, UNIT_HOUR, UNIT_HOUR,
         UNIT_HOUR, UNIT_HOUR, UNIT_HOUR, UNIT_MINUTE, UNIT_SECOND, UNIT_MILLISECOND, UNIT_NONE };
     int64_t part = calendar_part(local, (enum time_unit)units[field]);
     switch ((int)field) {
@@ -19,7 +19,6 @@ int64_t pattern_value(enum pattern_field field, int64_t local)
     case PATTERN_CENTURY: return divide_down(part, 100);
     case PATTERN_SUNDAY_WEEK: return (part + 6 - calendar_part(local, UNIT_DOW)) / 7;
     case PATTERN_MONDAY_WEEK: return (part + 6 - calendar_part(local, UNIT_WEEKDAY)) / 7;
-    case PATTERN_WEEK_OF_MONTH: return (part + 6) / 7;
     case PATTERN_PM: return part >= 12;
     case PATTERN_HOUR_1_24: return part ? part : 24;
     case PATTERN_HOUR_0_11: return part % 12;
