@@ -47,8 +47,8 @@ struct sql_expr *sql_regroup(struct arena *arena, const struct sql_query *query,
 /* ---- for the bind*.c files ------------------------------------------------------------------- */
 
 enum {
-    SQL_TREE_DEPTH_MAX = 1000, /* levels of an expression */
-    SQL_GROUPS_MAX = 1000,     /* expressions of GROUP BY, and aggregates of a query */
+    SQL_STEPS_MAX = 1 << 28, /* comparisons of names and expressions in a statement */
+    SQL_GROUPS_MAX = 1000,   /* expressions of GROUP BY, and aggregates of a query */
 };
 
 struct sql_binder {
@@ -57,10 +57,14 @@ struct sql_binder {
     struct sql_prepared *prepared;
     struct sql_error *error;
     struct sql_query *query;  /* the query that is being bound */
-    struct sql_from *visible; /* only the relations before this one are visible; NULL: all */
+    struct bind_scope *scope; /* its names: see bind_scope.h */
+    struct bind_with *with;   /* the innermost query of WITH that is visible */
+    struct bytes column_name; /* of the column that was bound last; null: it was a field */
     bool dialect_7;           /* see SQL_DIALECT_7 */
     uint32_t from_count;
-    int depth;
+    size_t steps; /* see SQL_STEPS_MAX */
+    int depth;    /* of expressions and queries */
+    int repeats;  /* number of enclosing queries that may run many times */
     bool in_aggregate, in_over, no_aggregates;
 };
 

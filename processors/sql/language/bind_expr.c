@@ -1,7 +1,37 @@
 /* bind_expr.c - binds expressions. See bind.h. */
-#include "processors/sql/language/bind.h"
+#include "processors/sql/language/bind_scope.h"
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/words.h"
+
+/* Refuse the forms of * in an aggregate that would not count what they say. */
+static void check_star(struct sql_binder *binder, const struct sql_expr *expr)
+{
+    if (expr->arg_count != 1 || expr->args[0]->kind != EXPR_STAR || binder->dialect_7)
+        return;
+    bool outer_join = false;
+    for (const struct sql_from *from = binder->query->from; from; from = from->next)
+        outer_join |=
+            from->join == JOIN_LEFT || from->join == JOIN_RIGHT || from->join == JOIN_FULL;
+    if (expr->distinct || (expr->args[0]->name_count && outer_join))
+        bind_fail(binder, expr->place, "name a column here in place of *");
+}
+
+/* Bind the calls that are no functions. Returns false for others. */
+static bool bind_special_call(struct sql_binder *binder, struct sql_expr *expr)
+{
+    if (expr->over || expr->distinct || expr->filter)
+        return false;
+    if (word_equal(expr->names[0], "explode") || word_equal(expr->names[0], "unnest"))
+        bind_explode(binder, expr);
+    else if (word_equal(expr->names[0], "grouping"))
+        bind_grouping_call(binder, expr);
+    else if (word_equal(expr->names[0], SQL_ROW))
+        bind_fail(
+            binder, expr->place, "a row in parentheses can only be compared with another one");
+    else
+        return false;
+    return true;
+}
 
 static void bind_call(struct sql_binder *binder, struct sql_expr *expr)
 {
@@ -29,6 +59,21 @@ static void bind_call(struct sql_binder *binder, struct sql_expr *expr)
         bind_expr(binder, expr->args[i]);
     if (!*binder->error->text)
         bind_function(binder, expr);
+}
+
+/* Bind a call, and refuse what SQL would take for an aggregate of an outer query. */
+static void bind_own_call(struct sql_binder *binder, struct sql_expr *expr)
+{
+    const struct bind_scope *scope = binder->scope;
+    size_t own = scope->own_uses, outer = scope->outer_uses;
+    check_star(binder, expr);
+    if (bind_special_call(binder, expr))
+        return;
+    bind_call(binder, expr);
+    if (expr_is_aggregate(expr) && scope->own_uses == own && scope->outer_uses > outer)
+        bind_fail(binder, expr->place,
+            "this aggregate has only columns of an outer query; compute it there");
+    bind_nested_order(binder, expr);
 }
 
 /* Convert all results of CASE to one type. */
@@ -65,7 +110,7 @@ static void bind_in(struct sql_binder *binder, struct sql_expr *expr)
     if (common.type.kind == SQL_DOUBLE &&
         bind_exact_comparison(binder, expr->args, expr->arg_count))
         common.type = expr->args[0]->type;
-    for (size_t i = 0; i < expr->arg_count && !*binder->error->text; i++)
+    for (size_t i = 0; i < expr->arg_count && bind_steps(binder, 1, expr->place); i++)
         expr->args[i] = bind_cast(binder, expr->args[i], common.type);
     expr->type = sql_type_of(SQL_BOOLEAN);
     expr->run = run_in;
@@ -85,33 +130,13 @@ static void bind_explicit_cast(struct sql_binder *binder, struct sql_expr *expr)
     expr->run = run_cast;
 }
 
-static void bind_subquery(struct sql_binder *binder, struct sql_expr *expr)
-{
-    struct sql_binder inner = *binder;
-    inner.visible = NULL;
-    inner.in_aggregate = inner.in_over = inner.no_aggregates = false;
-    for (size_t i = 0; i < expr->arg_count; i++)
-        bind_expr(binder, expr->args[i]);
-    bind_query(&inner, expr->query, binder->query);
-    binder->from_count = inner.from_count;
-    binder->query->needs_sqlite = true;
-    if (*binder->error->text)
-        return;
-    if (expr->kind != EXPR_EXISTS && expr->query->column_count != 1)
-        bind_fail(binder, expr->place, "this query must have one column");
-    expr->type = expr->kind == EXPR_QUERY ? expr->query->columns[0].type : sql_type_of(SQL_BOOLEAN);
-}
-
 static void bind_any(struct sql_binder *binder, struct sql_expr *expr)
 {
     switch (expr->kind) {
     case EXPR_LITERAL: expr->run = run_literal; break;
     case EXPR_COLUMN: bind_column(binder, expr); break;
     case EXPR_STAR: bind_fail(binder, expr->place, "* can't be used here"); break;
-    case EXPR_CALL:
-        bind_call(binder, expr);
-        bind_nested_order(binder, expr);
-        break;
+    case EXPR_CALL: bind_own_call(binder, expr); break;
     case EXPR_CASE: bind_case(binder, expr); break;
     case EXPR_CAST: bind_explicit_cast(binder, expr); break;
     case EXPR_IN: bind_in(binder, expr); break;
@@ -143,6 +168,57 @@ void bind_condition(struct sql_binder *binder, struct sql_expr *expr, const char
         bind_fail(binder, expr->place, "%s needs a condition, which is true or false", what);
 }
 
+/* ---- making expressions ---------------------------------------------------------------------- */
+
+struct sql_expr *bind_new_literal(
+    struct sql_binder *binder, struct sql_place place, enum sql_kind kind, struct sql_value value)
+{
+    struct sql_expr *expr = sql_new(binder->arena, sizeof(*expr));
+    *expr = (struct sql_expr){ .kind = EXPR_LITERAL,
+        .place = place,
+        .constant = value,
+        .bound = true,
+        .type = sql_type_of(kind),
+        .run = run_literal };
+    return expr;
+}
+
+struct sql_expr *bind_new_column(
+    struct sql_binder *binder, struct sql_place place, struct sql_from *from, size_t column)
+{
+    struct sql_expr *expr = sql_new(binder->arena, sizeof(*expr));
+    *expr = (struct sql_expr){ .kind = EXPR_COLUMN,
+        .place = place,
+        .bound = true,
+        .type = from->columns[column].type,
+        .from = from,
+        .column = (uint32_t)column,
+        .run = run_column };
+    from->used[column] = true;
+    return expr;
+}
+
+struct sql_expr *bind_new_expr(struct sql_binder *binder, enum sql_expr_kind kind, const char *name,
+    struct sql_expr *const *args, size_t count)
+{
+    struct sql_expr *expr = sql_new(binder->arena, sizeof(*expr));
+    *expr = (struct sql_expr){ .kind = kind, .place = args[0]->place };
+    if (name)
+        *SQL_APPEND(binder->arena, expr->names, expr->name_count) = bytes_text(name);
+    for (size_t i = 0; i < count; i++)
+        *SQL_APPEND(binder->arena, expr->args, expr->arg_count) = args[i];
+    return expr;
+}
+
+struct sql_expr *bind_new_call(
+    struct sql_binder *binder, const char *name, struct sql_expr *a, struct sql_expr *b)
+{
+    struct sql_expr *args[] = { a, b };
+    struct sql_expr *call = bind_new_expr(binder, EXPR_CALL, name, args, b ? 2 : 1);
+    bind_expr(binder, call);
+    return call;
+}
+
 /* ---- comparison ------------------------------------------------------------------------------ */
 
 static bool equal_lists(
@@ -169,8 +245,8 @@ bool sql_expr_equal(const struct sql_expr *a, const struct sql_expr *b)
 {
     if (a == b)
         return true;
-    if (a->kind != b->kind || a->distinct != b->distinct || a->query || b->query || a->over ||
-        b->over || !sql_type_equal(a->type, b->type) || !a->filter != !b->filter)
+    if (a->kind != b->kind || a->distinct != b->distinct || a->query != b->query ||
+        a->over != b->over || !sql_type_equal(a->type, b->type) || !a->filter != !b->filter)
         return false;
     if (a->filter && !sql_expr_equal(a->filter, b->filter))
         return false;
@@ -184,4 +260,14 @@ bool sql_expr_equal(const struct sql_expr *a, const struct sql_expr *b)
     if (a->kind == EXPR_CALL && (!word_same(a->names[0], b->names[0]) || !equal_clauses(a, b)))
         return false;
     return equal_lists(a->args, a->arg_count, b->args, b->arg_count);
+}
+
+bool bind_contains(struct sql_binder *binder, const struct sql_expr *expr,
+    bool (*test)(const struct sql_expr *expr))
+{
+    enum { NODE_STEPS = SQL_STEPS_MAX / SQL_NODES_MAX }; /* callers go on to share the expression */
+    bool contains = test(expr);
+    for (size_t i = 0; i < expr->arg_count && bind_steps(binder, NODE_STEPS, expr->place); i++)
+        contains |= bind_contains(binder, expr->args[i], test);
+    return contains;
 }

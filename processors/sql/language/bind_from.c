@@ -2,7 +2,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "processors/sql/language/bind.h"
+#include "processors/sql/language/bind_scope.h"
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/window.h"
 #include "processors/sql/language/words.h"
@@ -16,18 +16,6 @@ static void add_column(
 }
 
 /* ---- names ----------------------------------------------------------------------------------- */
-
-/* Find a common table expression, also one of an outer query. */
-static const struct sql_with *find_with(const struct sql_binder *binder, struct bytes name)
-{
-    for (const struct sql_query *query = binder->query; query; query = query->parent) {
-        for (const struct sql_with *with = query->with; with; with = with->next) {
-            if (word_same(with->name, name))
-                return with;
-        }
-    }
-    return NULL;
-}
 
 static void offer_name(void *nearest, struct bytes name)
 {
@@ -67,18 +55,8 @@ static void take_relation_columns(struct sql_binder *binder, struct sql_from *fr
 
 static void bind_name(struct sql_binder *binder, struct sql_from *from)
 {
-    const struct sql_with *with = from->schema.len ? NULL : find_with(binder, from->name);
-    if (with) {
-        from->query = with->query;
-        if (!with->query->columns)
-            bind_fail(binder, from->place, "%.*s is not complete here", (int)from->name.len,
-                (const char *)from->name.data);
-        take_query_columns(binder, from, with->query);
-        for (size_t i = 0; i < with->column_name_count && i < from->column_count; i++)
-            from->columns[i].name = with->column_names[i];
-        binder->query->needs_sqlite = true;
+    if (bind_with_name(binder, from))
         return;
-    }
     from->relation = binder->names->find(binder->names->context, from->schema, from->name);
     if (!from->relation) {
         refuse_name(binder, from);
@@ -115,7 +93,7 @@ static struct sql_expr *bind_time(struct sql_binder *binder, struct sql_from *fr
     struct sql_expr *time = from->time = sql_new(binder->arena, sizeof(*time));
     *time = (struct sql_expr){ .kind = EXPR_COLUMN, .place = from->place, .from = from };
     *SQL_APPEND(binder->arena, time->names, time->name_count) =
-        from->columns[from->relation->time_column].name;
+        from->relation->columns[from->relation->time_column].name;
     bind_expr(binder, time);
     return time;
 }
@@ -123,9 +101,13 @@ static struct sql_expr *bind_time(struct sql_binder *binder, struct sql_from *fr
 int sql_bind_times(struct arena *arena, struct sql_query *query, const struct sql_names *names,
     struct sql_prepared *prepared, struct sql_error *error)
 {
-    struct sql_binder binder = {
-        .arena = arena, .names = names, .prepared = prepared, .error = error, .query = query
-    };
+    struct bind_scope scope = { .query = query };
+    struct sql_binder binder = { .arena = arena,
+        .names = names,
+        .prepared = prepared,
+        .error = error,
+        .query = query,
+        .scope = &scope };
     binder.dialect_7 = query->dialect_7;
     for (struct sql_from *from = query->from; from && !*error->text; from = from->next) {
         if (from->kind == FROM_QUERY && sql_bind_times(arena, from->query, names, prepared, error))
@@ -158,22 +140,57 @@ static void bind_window_time(struct sql_binder *binder, struct sql_from *from)
 
 static void bind_unnest(struct sql_binder *binder, struct sql_from *from)
 {
-    struct sql_from *visible = binder->visible;
-    binder->visible = from;
+    bool no_aggregates = binder->no_aggregates;
     binder->no_aggregates = true;
     bind_expr(binder, from->expr);
-    binder->visible = visible;
-    binder->no_aggregates = false;
+    binder->no_aggregates = no_aggregates;
+    if (from->expr->type.kind == SQL_MAP && !from->exploded) {
+        from->expr = bind_new_call(binder, "map_entries", from->expr, NULL);
+        from->by_fields = true;
+    }
+    if (from->expr->type.kind != SQL_ARRAY)
+        bind_fail(binder, from->expr->place,
+            from->exploded ? "EXPLODE needs an ARRAY" : "UNNEST needs an ARRAY or a MAP");
+    if (from->join == JOIN_RIGHT || from->join == JOIN_FULL)
+        bind_fail(binder, from->place, "UNNEST can't be the right side of a RIGHT or FULL JOIN");
     if (*binder->error->text)
         return;
-    if (from->expr->type.kind != SQL_ARRAY) {
-        bind_fail(binder, from->expr->place, "UNNEST needs an ARRAY");
-        return;
-    }
-    add_column(binder, from, from->alias.len ? from->alias : bytes_text("unnest"),
-        from->expr->type.nested->fields[0].type);
+    struct sql_type element = from->expr->type.nested->fields[0].type;
+    from->by_fields |=
+        element.kind == SQL_STRUCT && from->column_name_count > 1U + from->ordinality;
+    add_column(binder, from, from->alias.len ? from->alias : bytes_text("unnest"), element);
     if (from->ordinality)
         add_column(binder, from, bytes_text("ordinality"), sql_type_of(SQL_BIGINT));
+}
+
+void bind_explode(struct sql_binder *binder, struct sql_expr *call)
+{
+    struct sql_from **end = &binder->query->from;
+    bool again = false;
+    if (!binder->scope->in_items || binder->no_aggregates || call->arg_count != 1) {
+        bind_fail(binder, call->place,
+            "%.*s(array) can stand only in the SELECT list, and not inside another one",
+            BYTES_ARG(call->names[0]));
+        return;
+    }
+    for (; *end; end = &(*end)->next)
+        again |= (*end)->exploded;
+    if (again)
+        bind_fail(binder, call->place,
+            "a SELECT list can have only one %.*s; UNNEST in FROM has no such limit",
+            BYTES_ARG(call->names[0]));
+    struct sql_from *from = sql_new_from(binder->arena, call->place);
+    from->kind = FROM_UNNEST;
+    from->join = binder->query->from ? JOIN_CROSS : JOIN_NONE;
+    from->exploded = true;
+    from->alias = call->names[0];
+    from->expr = call->args[0];
+    bind_unnest(binder, from);
+    if (!bind_count_relation(binder, from))
+        return;
+    from->used = sql_new(binder->arena, 2 * sizeof(*from->used));
+    *end = from;
+    *call = *bind_new_column(binder, call->place, from, 0);
 }
 
 static void bind_file(struct sql_binder *binder, struct sql_from *from)
@@ -190,75 +207,105 @@ static void bind_file(struct sql_binder *binder, struct sql_from *from)
         bind_fail(binder, from->place, "%s", error.text);
 }
 
-static void bind_relation(struct sql_binder *binder, struct sql_from *from)
+/* Bind a query in FROM. It sees the columns of outer queries, but not the relations beside it. */
+static void bind_derived(struct sql_binder *binder, struct sql_from *from)
 {
-    struct sql_binder inner = *binder;
-    switch (from->kind) {
-    case FROM_NAME: bind_name(binder, from); break;
-    case FROM_UNNEST: bind_unnest(binder, from); break;
-    case FROM_QUERY:
-        inner.visible = NULL; /* a subquery does not see the other relations of FROM */
-        bind_query(&inner, from->query, binder->query->parent);
-        binder->from_count = inner.from_count;
-        take_query_columns(binder, from, from->query);
-        break;
-    case FROM_FILE:
-    default:
-        bind_file(binder, from);
-        if (!from->relation)
-            return;
-        take_relation_columns(binder, from);
-    }
-    for (size_t i = 0; i < from->column_name_count; i++) {
-        if (i >= from->column_count) {
-            bind_fail(binder, from->place, "there are more names than its %zu columns",
-                from->column_count);
-            return;
-        }
-        from->columns[i].name = from->column_names[i];
+    binder->scope->closed = true;
+    bind_query(binder, from->query, binder->query->parent);
+    binder->scope->closed = false;
+    take_query_columns(binder, from, from->query);
+}
+
+static void add_name(struct sql_binder *binder, struct bind_name name)
+{
+    if (bind_steps(binder, 1, name.from->place))
+        *SQL_APPEND(binder->arena, binder->scope->names, binder->scope->name_count) = name;
+}
+
+/* Bind a join in parentheses, and add its names. Its first column is always true. */
+static void bind_nested_join(struct sql_binder *binder, struct sql_from *from)
+{
+    struct sql_query *query = from->query;
+    struct bind_scope *outer = binder->scope, scope = { .outer = outer, .query = query };
+    query->parent = binder->query->parent;
+    query->item_count = 0;
+    outer->closed = true;
+    binder->scope = &scope;
+    binder->query = query;
+    binder->depth++;
+    bind_from(binder, query);
+    binder->no_aggregates = true;
+    if (query->where)
+        bind_condition(binder, query->where, "WHERE");
+    binder->depth--;
+    binder->query = outer->query;
+    binder->scope = outer;
+    outer->closed = false;
+    (void)bind_export(binder, from,
+        bind_new_literal(binder, from->place, SQL_BOOLEAN, value_int(1)), bytes_text("present"));
+    for (size_t i = 0; i < scope.name_count; i++) {
+        struct bind_name name = scope.names[i];
+        name.from = from;
+        name.inner = &scope.names[i];
+        name.field = bytes_of(NULL, 0);
+        name.merge = NULL;
+        add_name(binder, name);
     }
 }
 
-/* Turn USING (a, b) into a condition, and hide the second column of each name. */
-static void bind_using(struct sql_binder *binder, struct sql_query *query, struct sql_from *from)
+/* Make the columns of a relation visible, under the names that its alias gives them. */
+static void add_names(struct sql_binder *binder, struct sql_from *from)
 {
-    for (size_t i = 0; i < from->using_count; i++) {
-        struct sql_expr *sides[2], *equal = sql_new(binder->arena, sizeof(*equal));
-        const struct sql_from *other = query->from;
-        for (size_t side = 0; side < 2; side++) {
-            sides[side] = sql_new(binder->arena, sizeof(**sides));
-            sides[side]->kind = EXPR_COLUMN;
-            sides[side]->place = from->place;
-        }
-        for (bool found = false; other != from && !found;) {
-            for (size_t j = 0; j < other->column_count; j++)
-                found |= word_same(other->columns[j].name, from->using_names[i]);
-            other = found ? other : other->next;
-        }
-        const struct sql_from *relations[2] = { other, from };
-        for (size_t side = 0; side < 2; side++) {
-            struct bytes name =
-                relations[side]->alias.len ? relations[side]->alias : relations[side]->name;
-            *SQL_APPEND(binder->arena, sides[side]->names, sides[side]->name_count) = name;
-            *SQL_APPEND(binder->arena, sides[side]->names, sides[side]->name_count) =
-                from->using_names[i];
-        }
-        *equal = (struct sql_expr){ .kind = EXPR_CALL, .place = from->place };
-        *SQL_APPEND(binder->arena, equal->names, equal->name_count) = bytes_text("=");
-        *SQL_APPEND(binder->arena, equal->args, equal->arg_count) = sides[0];
-        *SQL_APPEND(binder->arena, equal->args, equal->arg_count) = sides[1];
-        if (from->on) {
-            struct sql_expr *both = sql_new(binder->arena, sizeof(*both));
-            *both = (struct sql_expr){ .kind = EXPR_CALL, .place = from->place };
-            *SQL_APPEND(binder->arena, both->names, both->name_count) = bytes_text("and");
-            *SQL_APPEND(binder->arena, both->args, both->arg_count) = from->on;
-            *SQL_APPEND(binder->arena, both->args, both->arg_count) = equal;
-            equal = both;
-        }
-        from->on = equal;
-        for (size_t j = 0; j < from->column_count; j++)
-            from->columns[j].hidden |= word_same(from->columns[j].name, from->using_names[i]);
+    struct bind_scope *scope = binder->scope;
+    const struct sql_nested *fields = from->by_fields ? from->columns[0].type.nested : NULL;
+    struct bind_name name = {
+        .relation = from->alias.len ? from->alias : from->name, .from = from, .in_star = true
+    };
+    size_t first = scope->name_count, count = from->column_count + (fields ? fields->count - 1 : 0);
+    bool undeclared = from->relation && !from->relation->declared;
+    for (size_t i = 0; fields && i < fields->count; i++) {
+        name.name = name.field = fields->fields[i].name;
+        add_name(binder, name);
     }
+    name.field = bytes_of(NULL, 0);
+    for (name.column = fields ? 1 : 0; name.column < sql_from_width(from); name.column++) {
+        bool window = from->window.kind && name.column >= from->window_column;
+        name.name = from->columns[name.column].name;
+        name.pseudo = name.column >= from->column_count;
+        name.in_star = window ? name.column < from->window_column + WINDOW_TIME
+                              : undeclared || !from->columns[name.column].hidden;
+        add_name(binder, name);
+    }
+    if (from->all_named && count != from->column_name_count)
+        bind_fail(binder, from->place, "this query must have %zu column%s", from->column_name_count,
+            from->column_name_count == 1 ? "" : "s");
+    if (from->column_name_count > count)
+        bind_fail(binder, from->place, "there are more names than its %zu columns", count);
+    for (size_t i = 0; i < from->column_name_count && !*binder->error->text; i++) {
+        scope->names[first + i].name = from->column_names[i];
+        if (!fields)
+            from->columns[i].name = from->column_names[i];
+    }
+}
+
+static void bind_relation(struct sql_binder *binder, struct sql_from *from)
+{
+    switch (from->kind) {
+    case FROM_NAME: bind_name(binder, from); break;
+    case FROM_UNNEST: bind_unnest(binder, from); break;
+    case FROM_QUERY: bind_derived(binder, from); break;
+    case FROM_FILE:
+    default:
+        bind_file(binder, from);
+        if (from->relation)
+            take_relation_columns(binder, from);
+    }
+    if (*binder->error->text)
+        return;
+    if (from->window.kind)
+        bind_window(binder, from);
+    from->used = sql_new(binder->arena, (sql_from_width(from) + 1) * sizeof(*from->used));
+    add_names(binder, from);
 }
 
 /* Bind the times that WITHIN compares: that of `from` and that of the first relation. */
@@ -273,32 +320,44 @@ static void bind_within(
     (void)bind_time(binder, query->from);
 }
 
+bool bind_count_relation(struct sql_binder *binder, struct sql_from *from)
+{
+    if (binder->from_count == SQL_FROM_MAX)
+        bind_fail(binder, from->place,
+            "a statement can have at most %d relations, with those of its subqueries and views",
+            SQL_FROM_MAX);
+    else
+        from->index = binder->from_count++;
+    return !*binder->error->text;
+}
+
 void bind_from(struct sql_binder *binder, struct sql_query *query)
 {
-    for (struct sql_from *from = query->from; from && !*binder->error->text; from = from->next) {
-        if (binder->from_count == SQL_FROM_MAX) {
-            bind_fail(
-                binder, from->place, "a statement can have at most %d relations", SQL_FROM_MAX);
-            return;
-        }
-        from->index = binder->from_count++;
-        bind_relation(binder, from);
+    struct bind_scope *scope = binder->scope;
+    for (struct sql_from *from = query->from; from && bind_count_relation(binder, from);
+         from = from->next) {
+        size_t first = scope->name_count;
+        if (from->comma)
+            scope->join_start = first;
+        if (from->nested && from->window.kind)
+            bind_fail(binder, from->window.place, "a join in parentheses can't have a window");
+        else if (from->nested)
+            bind_nested_join(binder, from);
+        else
+            bind_relation(binder, from);
         if (*binder->error->text)
             return;
-        if (from->window.kind)
-            bind_window(binder, from);
-        from->used = sql_new(binder->arena, (sql_from_width(from) + 1) * sizeof(*from->used));
-        binder->visible = from->next;
         binder->no_aggregates = true;
+        scope->first = first; /* a window is made from the columns of its own relation */
         if (from->window.kind)
             bind_window_time(binder, from);
-        if (from->using_count)
-            bind_using(binder, query, from);
+        scope->first = 0;
+        if (from->using_count || from->natural)
+            bind_using(binder, from, first);
         if (from->before_ms >= 0)
             bind_within(binder, query, from);
         if (from->on)
             bind_condition(binder, from->on, "ON");
-        binder->visible = NULL;
         binder->no_aggregates = false;
     }
 }

@@ -1,12 +1,73 @@
 /*
- * bind_group.c - binds the outputs of a query with groups.
+ * bind_group.c - binds GROUP BY, and the outputs of a query with groups.
  *
  * The outputs are computed from a group's keys and aggregates. So each output is a copy of its
  * expression, in which leaves replace the GROUP BY expressions (run_group) and the aggregates
  * (run_aggregate). A leaf's `column` is the index of the value that it reads.
  */
-#include "processors/sql/language/bind.h"
+#include "processors/sql/language/bind_scope.h"
 #include "processors/sql/language/parse.h"
+
+/* ---- GROUP BY -------------------------------------------------------------------------------- */
+
+static bool is_computed_later(const struct sql_expr *expr)
+{
+    return expr->aggregate || expr->over;
+}
+
+static bool reads_row(const struct sql_expr *expr)
+{
+    return expr->kind == EXPR_COLUMN || (expr->query && expr->query->outer_value_count);
+}
+
+/* Bind an expression of GROUP BY. A column of a relation comes before a name of the SELECT list. */
+static struct sql_expr *bind_key(struct sql_binder *binder, struct sql_expr *expr)
+{
+    const struct sql_item *item = bind_item_at(binder, expr);
+    if (expr->kind == EXPR_COLUMN && !bind_has_column(binder, expr->names[0]))
+        item = bind_find_item(binder, expr, false);
+    if (item && bind_contains(binder, item->expr, is_computed_later))
+        bind_fail(binder, expr->place, "GROUP BY can't use an aggregate or a function with OVER");
+    if (item)
+        return item->expr;
+    bind_expr(binder, expr);
+    return expr;
+}
+
+/* Add the window of ksqlDB's WINDOW clause, which GROUP BY does not name. */
+static void add_implied_windows(struct sql_binder *binder, struct sql_query *query)
+{
+    for (struct sql_from *from = query->from; from; from = from->next) {
+        if (from->window.implied && !query->group_count)
+            bind_fail(binder, from->window.place, "WINDOW needs GROUP BY");
+        for (size_t i = 0; from->window.implied && i < WINDOW_TIME; i++)
+            *SQL_APPEND(binder->arena, query->groups, query->group_count) =
+                bind_new_column(binder, from->window.place, from, from->window_column + i);
+    }
+}
+
+void bind_group_list(struct sql_binder *binder, struct sql_query *query)
+{
+    binder->no_aggregates = true;
+    for (size_t i = 0; i < query->group_count && !*binder->error->text; i++)
+        query->groups[i] = bind_key(binder, query->groups[i]);
+    binder->no_aggregates = false;
+    for (size_t i = 0; query->group_all && i < query->item_count; i++) {
+        struct sql_expr *expr = query->items[i].expr;
+        if (!bind_contains(binder, expr, is_computed_later) &&
+            bind_contains(binder, expr, reads_row))
+            *SQL_APPEND(binder->arena, query->groups, query->group_count) = expr;
+    }
+    if (query->group_count > SQL_GROUPS_MAX)
+        bind_fail(binder, query->groups[SQL_GROUPS_MAX]->place,
+            "GROUP BY can have at most %d expressions", SQL_GROUPS_MAX);
+    query->grouped |= query->group_count > 0;
+    add_implied_windows(binder, query);
+    if (query->set_count && !*binder->error->text)
+        bind_sets_groups(binder, query);
+}
+
+/* ---- outputs --------------------------------------------------------------------------------- */
 
 static struct sql_expr *new_leaf(struct sql_binder *binder, const struct sql_expr *expr,
     struct sql_value (*run)(const struct sql_expr *expr, struct sql_frame *frame), size_t index)
@@ -48,6 +109,19 @@ static bool is_own_column(const struct sql_query *query, const struct sql_expr *
 static struct sql_expr *regroup(
     struct sql_binder *binder, const struct sql_query *query, struct sql_expr *expr);
 
+/* Check that a subquery reads only such columns of a grouped query as are keys of the group. */
+static void check_outer_value(
+    struct sql_binder *binder, const struct sql_query *query, struct sql_expr *value)
+{
+    if (query->set_count)
+        bind_fail(
+            binder, value->place, "a subquery can't use the columns of a query with grouping sets");
+    if (value->kind == EXPR_COLUMN)
+        (void)regroup(binder, query, value);
+    for (size_t i = 0; i < value->arg_count; i++)
+        check_outer_value(binder, query, value->args[i]);
+}
+
 static struct sql_over *regroup_over(
     struct sql_binder *binder, const struct sql_query *query, const struct sql_over *over)
 {
@@ -69,8 +143,10 @@ static struct sql_expr *regroup(
     struct sql_binder *binder, const struct sql_query *query, struct sql_expr *expr)
 {
     struct sql_expr *leaf = find_leaf(binder, query, expr);
-    if (leaf || *binder->error->text || sql_tree_full(binder->arena, expr->place, binder->error))
+    if (leaf || !bind_steps(binder, query->group_count, expr->place))
         return leaf ? leaf : expr;
+    for (size_t i = 0; expr->query && i < expr->query->outer_value_count; i++)
+        check_outer_value(binder, query, expr->query->outer_values[i]);
     if (expr->kind == EXPR_COLUMN && is_own_column(query, expr)) {
         struct bytes name = expr->from->columns[expr->column].name;
         bind_fail(binder, expr->place,
@@ -105,6 +181,8 @@ void bind_groups(struct sql_binder *binder, struct sql_query *query)
         query->outputs[i] = regroup(binder, query, query->outputs[i]);
     if (query->having)
         query->having_output = regroup(binder, query, query->having);
-    for (size_t i = 0; i < query->order_count; i++)
+    for (size_t i = 0; i < query->order_count && !query->other; i++)
         query->order_outputs[i] = regroup(binder, query, query->order_outputs[i]);
+    if (query->set_count && !*binder->error->text)
+        bind_sets_finish(binder, query);
 }

@@ -12,7 +12,7 @@
 struct sql_binder;
 
 enum {
-    SQL_FROM_MAX = 32,             /* relations of a statement */
+    SQL_FROM_MAX = 1000,           /* relations of a statement */
     SQL_TEXT_VALUE_MAX = 64 << 20, /* the longest text that a function returns */
 };
 

@@ -129,6 +129,65 @@ struct bytes parse_name(struct sql_parser *parser, const char *what)
     return bytes_of("", 0);
 }
 
+/* Return whether a token can be a part of a topic's name, and follows the one before it directly. */
+static bool continues_name(const struct sql_token *token)
+{
+    bool separator = token->kind == TOKEN_SIGN &&
+                     (bytes_equal_text(token->text, ".") || bytes_equal_text(token->text, "-"));
+    return token->at == token[-1].end &&
+           (separator || token->kind == TOKEN_WORD || token->kind == TOKEN_NUMBER);
+}
+
+struct bytes parse_topic_name(struct sql_parser *parser, const char *what)
+{
+    const struct sql_token *first = parser->token, *last = first;
+    while (first->kind == TOKEN_WORD && continues_name(last + 1))
+        last++;
+    while (last > first && last->kind == TOKEN_SIGN)
+        last--;
+    if (last == first)
+        return parse_name(parser, what);
+    parser->token = last + 1;
+    return bytes_of(parser->text.data + first->at, last->end - first->at);
+}
+
+/* Return whether an expression can start with the token after the next one. */
+static bool sees_value_ahead(const struct sql_parser *parser)
+{
+    static const char *const starts[] = { "not", "case", "cast", "exists", "true", "false",
+        "null" };
+    const struct sql_token *token = token_ahead(parser, 1);
+    if (token->kind == TOKEN_SIGN)
+        return parse_sees_sign(parser, 1, "(") || parse_sees_sign(parser, 1, "-");
+    for (size_t i = 0; i < ARRAY_COUNT(starts); i++) {
+        if (parse_sees_word(parser, 1, starts[i]))
+            return true;
+    }
+    return token->kind != TOKEN_END &&
+           (token->kind != TOKEN_WORD || !word_is_reserved(token->text));
+}
+
+bool parse_sees_alias(const struct sql_parser *parser)
+{
+    static const char *const clauses[][2] = { { "partition", "by" }, { "fetch", "first" },
+        { "fetch", "next" }, { "lateral", "view" }, { "for", "system_time" } };
+    static const char *const joins[] = { "natural", "semi", "anti", "asof", "positional" };
+    static const char *const sides[] = { "join", "inner", "left", "right", "full" };
+    bool clause = parse_sees_word(parser, 0, "window") && parse_sees_word(parser, 2, "as");
+    for (size_t i = 0; i < ARRAY_COUNT(clauses); i++)
+        clause |=
+            parse_sees_word(parser, 0, clauses[i][0]) && parse_sees_word(parser, 1, clauses[i][1]);
+    if (parser->dialect_7)
+        return !clause && parse_sees_name(parser);
+    for (size_t i = 0; i < ARRAY_COUNT(joins); i++) {
+        for (size_t j = 0; j < ARRAY_COUNT(sides); j++)
+            clause |= parse_sees_word(parser, 0, joins[i]) && parse_sees_word(parser, 1, sides[j]);
+    }
+    if (parse_sees_word(parser, 0, "qualify") || parse_sees_word(parser, 0, "offset"))
+        clause |= sees_value_ahead(parser);
+    return !clause && parse_sees_name(parser);
+}
+
 struct bytes *parse_names(struct sql_parser *parser, size_t *ret_count)
 {
     struct bytes *names = NULL;

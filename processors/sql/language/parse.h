@@ -11,10 +11,13 @@
 
 enum {
     SQL_ARENA_MAX = 256 << 20,
-    SQL_TREE_MAX = 128 << 20, /* bytes of the arena; the rest is for the steps after the binder */
-    SQL_NODES_MAX = 2 << 20,  /* limit of expression nodes; a shared node counts per use */
-    SQL_DEPTH_MAX = 100,      /* expressions and queries inside each other */
-    SQL_NAMES_MAX = 1000,     /* queries of a WITH, and windows of a WINDOW */
+    SQL_TREE_MAX = 128 << 20,  /* bytes of the arena; the rest is for the steps after the binder */
+    SQL_NODES_MAX = 2 << 20,   /* limit of expression nodes; a shared node counts per use */
+    SQL_DEPTH_MAX = 256,       /* parentheses, calls and queries inside each other */
+    SQL_TREE_DEPTH_MAX = 1000, /* levels of an expression */
+    SQL_COLUMNS_MAX = 10000,   /* of a result */
+    SQL_SETS_MAX = 4096,       /* grouping sets of a query */
+    SQL_NAMES_MAX = 1000,      /* queries of a WITH, and windows of a WINDOW */
 };
 
 /* Parse the first statement of `text`, to its semicolon or to the end. The arena and the text must
@@ -41,6 +44,11 @@ void *sql_grown(struct arena *arena, void *array, size_t count, size_t element_s
 #define SQL_APPEND(arena, array, count)                                                            \
     ((array) = sql_grown((arena), (array), (count), sizeof(*(array))), &(array)[(count)++])
 
+/* Return a relation of FROM that has only its defaults. */
+struct sql_from *sql_new_from(struct arena *arena, struct sql_place place);
+/* Return SELECT * FROM (query). */
+struct sql_query *sql_select_all(struct arena *arena, struct sql_query *query);
+
 /* Return whether the tree has reached SQL_TREE_MAX, and set the error if so. */
 bool sql_tree_full(const struct arena *arena, struct sql_place place, struct sql_error *error);
 
@@ -62,6 +70,10 @@ void parse_need_sign(struct sql_parser *parser, const char *sign);
 /* Take a name. `what` describes the expected name in the error message. */
 struct bytes parse_name(struct sql_parser *parser, const char *what);
 bool parse_sees_name(const struct sql_parser *parser);
+/* Take the name of a topic, a stream or a table. Dots and dashes inside it need no quotes. */
+struct bytes parse_topic_name(struct sql_parser *parser, const char *what);
+/* Return whether a name follows that is an alias without AS, not the start of a clause. */
+bool parse_sees_alias(const struct sql_parser *parser);
 /* Take a list of names in parentheses. */
 struct bytes *parse_names(struct sql_parser *parser, size_t *ret_count);
 struct bytes parse_string(struct sql_parser *parser, const char *what);
@@ -82,8 +94,16 @@ struct sql_expr *parse_expr(struct sql_parser *parser);
 struct sql_expr *parse_operand(struct sql_parser *parser);
 /* Parse a constructor or a function with a syntax of its own. Returns NULL if none follows. */
 struct sql_expr *parse_form(struct sql_parser *parser);
-/* Return a node that begins at `at` and ends with the last token taken. */
-struct sql_expr *parse_new_expr(struct sql_parser *parser, enum sql_expr_kind kind, uint32_t at);
+/* Like parse_operand, without a further level of nesting. */
+struct sql_expr *parse_arithmetic(struct sql_parser *parser);
+struct sql_expr *parse_comparison(struct sql_parser *parser);
+/* Combine one or more terms with "and" or "or". Many terms make a balanced tree. */
+struct sql_expr *parse_combine(
+    struct sql_parser *parser, const char *name, struct sql_expr **terms, size_t count);
+/* Return whether a query follows, after an opening parenthesis that has been taken. */
+bool parse_sees_query(const struct sql_parser *parser);
+/* Parse a query and its closing parenthesis, as an expression that starts at `at`. */
+struct sql_expr *parse_subquery(struct sql_parser *parser, enum sql_expr_kind kind, uint32_t at);
 struct sql_expr **parse_exprs(struct sql_parser *parser, size_t *ret_count);
 struct sql_order *parse_order(struct sql_parser *parser, size_t *ret_count);
 struct sql_over *parse_over(struct sql_parser *parser);
@@ -91,6 +111,11 @@ struct sql_over *parse_over(struct sql_parser *parser);
 void parse_windows(struct sql_parser *parser, struct sql_query *query);
 /* Take IGNORE NULLS or RESPECT NULLS, if one of them follows. */
 void parse_null_treatment(struct sql_parser *parser, struct sql_expr *call);
+/* Parse what follows GROUP BY. */
+void parse_groups(struct sql_parser *parser, struct sql_query *query);
+/* Parse the query of a statement. */
+struct sql_query *parse_outer_query(struct sql_parser *parser);
+/* Parse a query inside another one. */
 struct sql_query *parse_query(struct sql_parser *parser);
 struct sql_from *parse_from(struct sql_parser *parser);
 

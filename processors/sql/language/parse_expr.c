@@ -2,54 +2,12 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "processors/sql/language/parse.h"
+#include "processors/sql/language/parse_nodes.h"
 #include "processors/sql/language/parse_time.h"
 #include "processors/sql/language/words.h"
 #include "protocol/text/c_locale.h"
 
-static struct sql_expr *new_expr(struct sql_parser *parser, enum sql_expr_kind kind, uint32_t at)
-{
-    struct sql_expr *expr = sql_new(parser->arena, sizeof(*expr));
-    expr->kind = kind;
-    expr->place =
-        (struct sql_place){ at, parser->token > parser->tokens ? parser->token[-1].end : at };
-    if (++parser->nodes > SQL_NODES_MAX || parser->arena->used > SQL_TREE_MAX)
-        parse_fail(parser, "the statement is too complex");
-    return expr;
-}
-
-struct sql_expr *parse_new_expr(struct sql_parser *parser, enum sql_expr_kind kind, uint32_t at)
-{
-    return new_expr(parser, kind, at);
-}
-
-static void add_arg(struct sql_parser *parser, struct sql_expr *expr, struct sql_expr *arg)
-{
-    *SQL_APPEND(parser->arena, expr->args, expr->arg_count) = arg;
-}
-
-/* Return a call of a function or an operator with up to two arguments. */
-static struct sql_expr *new_call(
-    struct sql_parser *parser, const char *name, struct sql_expr *a, struct sql_expr *b)
-{
-    struct sql_expr *expr = new_expr(parser, EXPR_CALL, a->place.at);
-    *SQL_APPEND(parser->arena, expr->names, expr->name_count) = bytes_text(name);
-    add_arg(parser, expr, a);
-    if (b)
-        add_arg(parser, expr, b);
-    return expr;
-}
-
 /* ---- literals -------------------------------------------------------------------------------- */
-
-static struct sql_expr *literal(
-    struct sql_parser *parser, uint32_t at, enum sql_kind kind, struct sql_value value)
-{
-    struct sql_expr *expr = new_expr(parser, EXPR_LITERAL, at);
-    expr->type = sql_type_of(kind);
-    expr->constant = value;
-    return expr;
-}
 
 static struct sql_expr *parse_number(struct sql_parser *parser)
 {
@@ -111,7 +69,7 @@ static struct sql_expr *parse_call(struct sql_parser *parser)
     struct sql_expr *call = new_expr(parser, EXPR_CALL, at);
     *SQL_APPEND(parser->arena, call->names, call->name_count) = parser->token++->text;
     parse_need_sign(parser, "(");
-    call->distinct = parse_word(parser, "distinct");
+    call->distinct = !parse_word(parser, "all") && parse_word(parser, "distinct");
     if (parse_sees_sign(parser, 0, "*") && parse_sees_sign(parser, 1, ")")) {
         parser->token++;
         add_arg(parser, call, new_expr(parser, EXPR_STAR, parser->token[-1].at));
@@ -184,15 +142,7 @@ static struct sql_expr *parse_cast(struct sql_parser *parser)
     return expr;
 }
 
-/* Return whether a query follows an opening parenthesis. */
-static bool sees_query(const struct sql_parser *parser)
-{
-    return parse_sees_word(parser, 0, "select") || parse_sees_word(parser, 0, "with") ||
-           parse_sees_word(parser, 0, "values");
-}
-
-static struct sql_expr *parse_subquery(
-    struct sql_parser *parser, enum sql_expr_kind kind, uint32_t at)
+struct sql_expr *parse_subquery(struct sql_parser *parser, enum sql_expr_kind kind, uint32_t at)
 {
     struct sql_query *query = parse_query(parser);
     parse_need_sign(parser, ")");
@@ -217,6 +167,18 @@ static struct sql_expr *parse_column(struct sql_parser *parser)
     return expr;
 }
 
+/* Parse an expression, or the several of a row, and the closing parenthesis. */
+static struct sql_expr *parse_parenthesized(struct sql_parser *parser)
+{
+    struct sql_expr *expr = parse_expr(parser);
+    if (parse_sees_sign(parser, 0, ","))
+        expr = new_call(parser, SQL_ROW, expr, NULL);
+    while (parse_sign(parser, ","))
+        add_arg(parser, expr, parse_expr(parser));
+    parse_need_sign(parser, ")");
+    return expr;
+}
+
 static struct sql_expr *parse_primary(struct sql_parser *parser)
 {
     uint32_t at = parser->token->at;
@@ -224,11 +186,9 @@ static struct sql_expr *parse_primary(struct sql_parser *parser)
     if (expr)
         return expr;
     if (parse_sign(parser, "(")) {
-        if (sees_query(parser))
+        if (parse_sees_query(parser))
             return parse_subquery(parser, EXPR_QUERY, at);
-        expr = parse_expr(parser);
-        parse_need_sign(parser, ")");
-        return expr;
+        return parse_parenthesized(parser);
     }
     if (parse_sign(parser, "*"))
         return new_expr(parser, EXPR_STAR, at);
@@ -345,110 +305,9 @@ struct sql_expr *parse_operand(struct sql_parser *parser)
     return expr;
 }
 
-static struct sql_expr *parse_in(struct sql_parser *parser, struct sql_expr *value)
+struct sql_expr *parse_arithmetic(struct sql_parser *parser)
 {
-    parse_need_sign(parser, "(");
-    struct sql_expr *expr;
-    if (sees_query(parser)) {
-        expr = parse_subquery(parser, EXPR_IN_QUERY, value->place.at);
-        add_arg(parser, expr, value);
-        return expr;
-    }
-    expr = new_expr(parser, EXPR_IN, value->place.at);
-    add_arg(parser, expr, value);
-    do
-        add_arg(parser, expr, parse_expr(parser));
-    while (parse_sign(parser, ","));
-    parse_need_sign(parser, ")");
-    expr->place.end = parser->token[-1].end;
-    return expr;
-}
-
-/* Parse BETWEEN. `value` is used in both comparisons, so its `nodes` are counted again. */
-static struct sql_expr *parse_between(
-    struct sql_parser *parser, struct sql_expr *value, size_t nodes)
-{
-    parser->nodes += nodes;
-    struct sql_expr *low = parse_level(parser, 0);
-    parse_need_word(parser, "and");
-    struct sql_expr *high = parse_level(parser, 0);
-    return new_call(
-        parser, "and", new_call(parser, ">=", value, low), new_call(parser, "<=", value, high));
-}
-
-static struct sql_expr *parse_like(
-    struct sql_parser *parser, const char *name, struct sql_expr *value)
-{
-    struct sql_expr *expr = new_call(parser, name, value, parse_level(parser, 0));
-    if (parse_word(parser, "escape"))
-        add_arg(parser, expr, parse_level(parser, 0));
-    return expr;
-}
-
-/* Take RLIKE or REGEXP if a pattern follows. Otherwise the word can be the name of a column. */
-static bool parse_regexp_word(struct sql_parser *parser)
-{
-    return parser->token < parser->last && parser->token[1].kind == TOKEN_STRING &&
-           (parse_word(parser, "rlike") || parse_word(parser, "regexp"));
-}
-
-static struct sql_expr *parse_is(struct sql_parser *parser, struct sql_expr *value)
-{
-    bool negated = parse_word(parser, "not");
-    struct sql_expr *expr;
-    if (parse_word(parser, "distinct")) {
-        parse_need_word(parser, "from");
-        expr = new_call(parser, "is distinct", value, parse_level(parser, 0));
-    } else if (parse_word(parser, "null")) {
-        expr = new_call(parser, "is null", value, NULL);
-    } else {
-        struct sql_expr *truth = parse_literal(parser);
-        if (!truth || truth->type.kind != SQL_BOOLEAN)
-            parse_expected(parser, "NULL, TRUE, FALSE or DISTINCT FROM");
-        expr = new_call(parser, "is distinct", value,
-            truth ? truth : literal(parser, value->place.at, SQL_NULL, value_null()));
-        negated = !negated;
-    }
-    return negated ? new_call(parser, "not", expr, NULL) : expr;
-}
-
-static struct sql_expr *parse_comparison(struct sql_parser *parser)
-{
-    static const char *const signs[][2] = { { "=", "=" }, { "==", "=" }, { "<>", "<>" },
-        { "!=", "<>" }, { "<=", "<=" }, { ">=", ">=" }, { "<", "<" }, { ">", ">" } };
-    size_t nodes = parser->nodes;
-    struct sql_expr *expr = parse_level(parser, 0);
-    for (bool found = true; found;) {
-        found = false;
-        for (size_t i = 0; i < ARRAY_COUNT(signs) && !found; i++) {
-            found = parse_sign(parser, signs[i][0]);
-            if (found)
-                expr = new_call(parser, signs[i][1], expr, parse_level(parser, 0));
-        }
-        if (found)
-            continue;
-        bool negated = parse_sees_word(parser, 0, "not") && !parse_sees_word(parser, 1, "null");
-        parser->token += negated;
-        const struct sql_expr *before = expr;
-        if (parse_word(parser, "in"))
-            expr = parse_in(parser, expr);
-        else if (parse_word(parser, "between"))
-            expr = parse_between(parser, expr, parser->nodes - nodes);
-        else if (parse_word(parser, "like"))
-            expr = parse_like(parser, "like", expr);
-        else if (parse_word(parser, "ilike"))
-            expr = parse_like(parser, "ilike", expr);
-        else if (parse_regexp_word(parser))
-            expr = new_call(parser, "regexp_like", expr, parse_level(parser, 0));
-        else if (!negated && parse_word(parser, "is"))
-            expr = parse_is(parser, expr);
-        found = expr != before;
-        if (negated && !found)
-            parse_expected(parser, "IN, BETWEEN or LIKE");
-        else if (negated)
-            expr = new_call(parser, "not", expr, NULL);
-    }
-    return expr;
+    return parse_level(parser, 0);
 }
 
 static struct sql_expr *parse_not(struct sql_parser *parser)
@@ -464,12 +323,40 @@ static struct sql_expr *parse_not(struct sql_parser *parser)
     return expr;
 }
 
+struct sql_expr *parse_combine(
+    struct sql_parser *parser, const char *name, struct sql_expr **terms, size_t count)
+{
+    enum { CHAIN_MAX = 16 };
+    if (count > CHAIN_MAX && !parser->dialect_7 && !*parser->error->text) {
+        struct sql_expr *left = parse_combine(parser, name, terms, count / 2);
+        return new_call(
+            parser, name, left, parse_combine(parser, name, terms + count / 2, count - count / 2));
+    }
+    struct sql_expr *expr = terms[0];
+    for (size_t i = 1; i < count && !*parser->error->text; i++) {
+        expr = new_call(parser, name, expr, terms[i]);
+        expr->place.end = terms[i]->place.end;
+    }
+    return expr;
+}
+
+/* Parse terms with the word AND or OR between them. */
+static struct sql_expr *parse_terms(struct sql_parser *parser, const char *word,
+    struct sql_expr *(*parse)(struct sql_parser *parser))
+{
+    struct sql_expr *first = parse(parser), **terms = NULL;
+    size_t count = 0;
+    if (!parse_sees_word(parser, 0, word))
+        return first;
+    *SQL_APPEND(parser->arena, terms, count) = first;
+    while (parse_word(parser, word))
+        *SQL_APPEND(parser->arena, terms, count) = parse(parser);
+    return parse_combine(parser, word, terms, count);
+}
+
 static struct sql_expr *parse_and(struct sql_parser *parser)
 {
-    struct sql_expr *expr = parse_not(parser);
-    while (parse_word(parser, "and"))
-        expr = new_call(parser, "and", expr, parse_not(parser));
-    return expr;
+    return parse_terms(parser, "and", parse_not);
 }
 
 struct sql_expr *parse_expr(struct sql_parser *parser)
@@ -477,9 +364,7 @@ struct sql_expr *parse_expr(struct sql_parser *parser)
     uint32_t at = parser->token->at;
     if (!parse_enter(parser))
         return literal(parser, at, SQL_NULL, value_null());
-    struct sql_expr *expr = parse_and(parser);
-    while (parse_word(parser, "or"))
-        expr = new_call(parser, "or", expr, parse_and(parser));
+    struct sql_expr *expr = parse_terms(parser, "or", parse_and);
     parser->depth--;
     return expr;
 }
@@ -494,12 +379,20 @@ struct sql_expr **parse_exprs(struct sql_parser *parser, size_t *ret_count)
     return exprs;
 }
 
+/* Parse an expression of ORDER BY. ALL becomes EXPR_STAR. */
+static struct sql_expr *parse_order_key(struct sql_parser *parser)
+{
+    uint32_t at = parser->token->at;
+    return parse_word(parser, "all") ? new_expr(parser, EXPR_STAR, at) : parse_expr(parser);
+}
+
 struct sql_order *parse_order(struct sql_parser *parser, size_t *ret_count)
 {
     struct sql_order *orders = NULL;
     *ret_count = 0;
     do {
-        struct sql_order order = { .expr = parse_expr(parser), .dialect_7 = parser->dialect_7 };
+        struct sql_order order = { .expr = parse_order_key(parser),
+            .dialect_7 = parser->dialect_7 };
         order.descending = parse_word(parser, "desc");
         if (!order.descending)
             (void)parse_word(parser, "asc");

@@ -3,17 +3,12 @@
 #include <stdio.h>
 
 #include "processors/sql/language/nested.h"
-#include "processors/sql/language/parse.h"
+#include "processors/sql/language/parse_nodes.h"
 #include "processors/sql/language/words.h"
-
-static void add_arg(struct sql_parser *parser, struct sql_expr *call, struct sql_expr *arg)
-{
-    *SQL_APPEND(parser->arena, call->args, call->arg_count) = arg;
-}
 
 static struct sql_expr *text_literal(struct sql_parser *parser, uint32_t at, struct bytes text)
 {
-    struct sql_expr *literal = parse_new_expr(parser, EXPR_LITERAL, at);
+    struct sql_expr *literal = new_expr(parser, EXPR_LITERAL, at);
     literal->type = sql_type_of(SQL_VARCHAR);
     literal->constant = value_text(text.data, text.len);
     return literal;
@@ -125,7 +120,7 @@ static void parse_range(struct sql_parser *parser, struct sql_expr *call)
         add_arg(parser, call, parse_expr(parser));
     }
     if (!overlay && parse_sees_word(parser, 0, "for")) {
-        struct sql_expr *one = parse_new_expr(parser, EXPR_LITERAL, parser->token->at);
+        struct sql_expr *one = new_expr(parser, EXPR_LITERAL, parser->token->at);
         one->type = sql_type_of(SQL_BIGINT);
         one->constant = value_int(1);
         add_arg(parser, call, one);
@@ -168,7 +163,7 @@ static void parse_json_value(struct sql_parser *parser, struct sql_expr *expr)
     add_further_args(parser, expr);
     if (!parse_word(parser, "returning"))
         return;
-    struct sql_expr *call = parse_new_expr(parser, EXPR_CALL, expr->place.at);
+    struct sql_expr *call = new_expr(parser, EXPR_CALL, expr->place.at);
     *call = *expr;
     *expr = (struct sql_expr){ .kind = EXPR_CAST, .place = call->place };
     add_arg(parser, expr, call);
@@ -232,7 +227,7 @@ struct sql_expr *parse_form(struct sql_parser *parser)
     if (form == forms + ARRAY_COUNT(forms))
         return NULL;
     parser->token += form->word ? 2 : 1;
-    struct sql_expr *call = parse_new_expr(parser, EXPR_CALL, first->at);
+    struct sql_expr *call = new_expr(parser, EXPR_CALL, first->at);
     *SQL_APPEND(parser->arena, call->names, call->name_count) =
         form->name ? bytes_text(form->name) : first->text;
     form->parse(parser, call);

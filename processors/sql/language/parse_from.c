@@ -3,6 +3,19 @@
 #include "processors/sql/language/parse_time.h"
 #include "processors/sql/language/words.h"
 
+/* Parse the name of a stream, a table or a topic, or system.name. */
+static void parse_relation_name(struct sql_parser *parser, struct sql_from *from, const char *what)
+{
+    if (parse_sees_word(parser, 0, "system") && parse_sees_sign(parser, 1, "."))
+        from->name = parse_name(parser, what);
+    else
+        from->name = parse_topic_name(parser, what);
+    if (parse_sign(parser, ".")) {
+        from->schema = from->name;
+        from->name = parse_name(parser, "the name of a relation");
+    }
+}
+
 /* ---- windows --------------------------------------------------------------------------------- */
 
 static enum sql_window_kind window_kind(const struct sql_token *token)
@@ -50,11 +63,7 @@ static void parse_window_function(struct sql_parser *parser, struct sql_from *fr
     (void)parse_word(parser, "data");
     (void)parse_sign(parser, "=>");
     (void)parse_word(parser, "table");
-    from->name = parse_name(parser, "the name of a stream, a table or a topic");
-    if (parse_sign(parser, ".")) {
-        from->schema = from->name;
-        from->name = parse_name(parser, "the name of a relation");
-    }
+    parse_relation_name(parser, from, "the name of a stream, a table or a topic");
     if (parse_words(parser, "partition", "by"))
         parse_partition(parser, window);
     parse_need_sign(parser, ",");
@@ -115,9 +124,8 @@ static void parse_window_clause(struct sql_parser *parser, struct sql_from *from
 static void parse_alias(struct sql_parser *parser, struct sql_from *from)
 {
     bool given = parse_word(parser, "as");
-    bool clause = parse_sees_word(parser, 0, "window") &&
-                  (window_kind(parser->token + 1) || parse_sees_word(parser, 2, "as"));
-    if (given || (parse_sees_name(parser) && !clause && !parse_sees_word(parser, 0, "partition")))
+    bool clause = parse_sees_word(parser, 0, "window") && window_kind(parser->token + 1);
+    if (given || (parse_sees_alias(parser) && !clause))
         from->alias = parse_name(parser, "another name for the relation");
     if (from->alias.len && parse_sees_sign(parser, 0, "("))
         from->column_names = parse_names(parser, &from->column_name_count);
@@ -161,11 +169,34 @@ static void parse_file(struct sql_parser *parser, struct sql_from *from)
     parse_need_sign(parser, ")");
 }
 
+/* Make `from` stand for a join of several relations. */
+static void nest(struct sql_parser *parser, struct sql_from *from, struct sql_from *first)
+{
+    struct sql_query model = { .place = first->place, .dialect_7 = parser->dialect_7 };
+    from->kind = FROM_QUERY;
+    from->nested = true;
+    from->query = sql_select_all(parser->arena, &model);
+    from->query->from = first;
+}
+
+/* Parse a query or a join, and the closing parenthesis. */
+static void parse_inner(struct sql_parser *parser, struct sql_from *from)
+{
+    if (parse_sees_query(parser)) {
+        from->kind = FROM_QUERY;
+        from->query = parse_query(parser);
+    } else if (parse_enter(parser)) {
+        nest(parser, from, parse_from(parser));
+        parser->depth--;
+    }
+    parse_need_sign(parser, ")");
+}
+
 static struct sql_from *parse_relation(struct sql_parser *parser)
 {
-    struct sql_from *from = sql_new(parser->arena, sizeof(*from));
-    from->place.at = parser->token->at;
-    from->window.grace_ms = from->before_ms = from->after_ms = from->within_grace_ms = -1;
+    struct sql_from *from = sql_new_from(parser->arena, (struct sql_place){ parser->token->at, 0 });
+    if (sql_tree_full(parser->arena, from->place, parser->error))
+        parser->token = parser->last;
     (void)parse_word(parser, "lateral");
     bool table = parse_sees_word(parser, 0, "table") && parse_sees_sign(parser, 1, "(");
     parser->token += table ? 2 : 0;
@@ -176,20 +207,15 @@ static struct sql_from *parse_relation(struct sql_parser *parser)
     } else if (sees_file(parser)) {
         parse_file(parser, from);
     } else if (parse_sign(parser, "(")) {
-        from->kind = FROM_QUERY;
-        from->query = parse_query(parser);
-        parse_need_sign(parser, ")");
+        parse_inner(parser, from);
     } else {
-        from->name = parse_name(parser, "a stream, a table, a topic or a query in parentheses");
-        if (parse_sign(parser, ".")) {
-            from->schema = from->name;
-            from->name = parse_name(parser, "the name of a relation");
-        }
+        parse_relation_name(parser, from, "a stream, a table, a topic or a query in parentheses");
     }
     if (table)
         parse_need_sign(parser, ")");
     from->place.end = parser->token > parser->tokens ? parser->token[-1].end : from->place.at;
     parse_alias(parser, from);
+    from->nested &= !from->alias.len; /* an alias hides the names of the relations inside */
     if (parse_sees_word(parser, 0, "window") && window_kind(parser->token + 1))
         parse_window_clause(parser, from);
     return from;
@@ -204,8 +230,13 @@ static enum sql_join parse_join(struct sql_parser *parser)
         enum sql_join join;
     } joins[] = { { "inner", JOIN_INNER }, { "left", JOIN_LEFT }, { "right", JOIN_RIGHT },
         { "full", JOIN_FULL }, { "cross", JOIN_CROSS } };
-    if (parse_sign(parser, ","))
-        return JOIN_CROSS;
+    static const char *const others[][2] = { { "semi", "WHERE EXISTS (query)" },
+        { "anti", "WHERE NOT EXISTS (query)" }, { "asof", "a condition on the times, and QUALIFY" },
+        { "positional", "a join on ROW_NUMBER()" } };
+    for (size_t i = 0; i < ARRAY_COUNT(others); i++) {
+        if (parse_sees_word(parser, parse_sees_word(parser, 0, "left"), others[i][0]))
+            parse_fail(parser, "there is no %s join: write %s", others[i][0], others[i][1]);
+    }
     if (parse_word(parser, "join"))
         return JOIN_INNER;
     for (size_t i = 0; i < ARRAY_COUNT(joins); i++) {
@@ -232,24 +263,86 @@ static void parse_within(struct sql_parser *parser, struct sql_from *from)
         from->within_grace_ms = parse_interval(parser);
 }
 
+/* Parse what follows LATERAL VIEW in Spark: [OUTER] EXPLODE(array) [name] AS column, ... */
+static struct sql_from *parse_lateral_view(struct sql_parser *parser)
+{
+    struct sql_from *from =
+        sql_new_from(parser->arena, (struct sql_place){ parser->token->at, parser->token->end });
+    from->join = parse_word(parser, "outer") ? JOIN_LEFT : JOIN_CROSS;
+    parse_need_word(parser, "explode");
+    parse_unnest(parser, from);
+    if (!parse_sees_word(parser, 0, "as"))
+        from->alias = parse_name(parser, "a name for the relation");
+    parse_need_word(parser, "as");
+    do
+        *SQL_APPEND(parser->arena, from->column_names, from->column_name_count) =
+            parse_name(parser, "a name for the column");
+    while (parse_sign(parser, ","));
+    return from;
+}
+
+/* Parse a relation with its JOIN and its condition. Returns NULL if none follows. */
+static struct sql_from *parse_joined(struct sql_parser *parser)
+{
+    if (parse_words(parser, "lateral", "view"))
+        return parse_lateral_view(parser);
+    bool natural = parse_word(parser, "natural");
+    enum sql_join join = parse_join(parser);
+    if (natural && (!join || join == JOIN_CROSS))
+        parse_expected(parser, "JOIN after NATURAL");
+    if (!join)
+        return NULL;
+    struct sql_from *from = parse_relation(parser);
+    from->join = join;
+    from->natural = natural;
+    if (parse_word(parser, "within"))
+        parse_within(parser, from);
+    if (join == JOIN_CROSS || natural)
+        return from;
+    if (parse_word(parser, "using")) {
+        from->using_names = parse_names(parser, &from->using_count);
+    } else if (from->kind != FROM_UNNEST || parse_sees_word(parser, 0, "on")) {
+        parse_need_word(parser, "on");
+        from->on = parse_expr(parser);
+    }
+    return from;
+}
+
+static struct sql_from *last_of(struct sql_from *from)
+{
+    while (from->next)
+        from = from->next;
+    return from;
+}
+
+/* Parse relations with JOIN between them, up to a comma. */
+static struct sql_from *parse_join_chain(struct sql_parser *parser, bool after_comma)
+{
+    struct sql_from *first = parse_relation(parser);
+    if (first->nested && !after_comma && !first->window.kind) /* these parentheses change nothing */
+        first = first->query->from;
+    if (after_comma && parse_word(parser, "within"))
+        parse_within(parser, first);
+    bool keeps_right = false;
+    for (struct sql_from *last = last_of(first); (last->next = parse_joined(parser));
+         last = last->next)
+        keeps_right |= last->next->join == JOIN_RIGHT || last->next->join == JOIN_FULL;
+    if (!after_comma || !keeps_right || parser->dialect_7)
+        return first;
+    /* JOIN has a higher precedence than the comma. Only RIGHT and FULL make that visible. */
+    struct sql_from *from = sql_new_from(parser->arena, first->place);
+    nest(parser, from, first);
+    return from;
+}
+
 struct sql_from *parse_from(struct sql_parser *parser)
 {
-    struct sql_from *first = parse_relation(parser), *last = first;
-    for (enum sql_join join; (join = parse_join(parser));) {
-        struct sql_from *from = parse_relation(parser);
-        from->join = join;
-        if (parse_word(parser, "within"))
-            parse_within(parser, from);
-        if (join == JOIN_CROSS ||
-            (from->kind == FROM_UNNEST && !parse_sees_word(parser, 0, "on"))) {
-            /* this join has no condition */
-        } else if (parse_word(parser, "using")) {
-            from->using_names = parse_names(parser, &from->using_count);
-        } else {
-            parse_need_word(parser, "on");
-            from->on = parse_expr(parser);
-        }
-        last = last->next = from;
+    struct sql_from *first = parse_join_chain(parser, false), *last = first;
+    while (parse_sign(parser, ",")) {
+        last = last_of(last);
+        last = last->next = parse_join_chain(parser, true);
+        last->join = JOIN_CROSS;
+        last->comma = true;
     }
     return first;
 }

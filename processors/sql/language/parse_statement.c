@@ -5,7 +5,9 @@
 static void parse_object(struct sql_parser *parser, struct sql_statement *statement)
 {
     statement->name_place = (struct sql_place){ parser->token->at, parser->token->end };
-    statement->name = parse_name(parser, "the name of a stream or a table");
+    statement->name = parse_topic_name(parser, "the name of a stream or a table");
+    if (!*parser->error->text)
+        statement->name_place.end = parser->token[-1].end;
 }
 
 /* ---- CREATE ---------------------------------------------------------------------------------- */
@@ -139,14 +141,14 @@ static void parse_create(struct sql_parser *parser, struct sql_statement *statem
         statement->kind = STATEMENT_CREATE_FROM;
         statement->topic = parser->token->kind == TOKEN_STRING
                                ? parser->token++->text
-                               : parse_name(parser, "the name of a topic");
+                               : parse_topic_name(parser, "the name of a topic");
     }
     parse_properties(parser, statement);
     if (statement->kind == STATEMENT_CREATE && parse_word(parser, "as")) {
         if (statement->columns)
             parse_fail(parser, "the columns come from the query, so they can't be declared");
         statement->kind = STATEMENT_CREATE_AS;
-        statement->query = parse_query(parser);
+        statement->query = parse_outer_query(parser);
     }
 }
 
@@ -156,11 +158,12 @@ static void parse_insert(struct sql_parser *parser, struct sql_statement *statem
 {
     parse_need_word(parser, "into");
     parse_object(parser, statement);
-    if (parse_sees_sign(parser, 0, "(") && !parse_sees_word(parser, 1, "select"))
+    if (parse_sees_sign(parser, 0, "(") && !parse_sees_word(parser, 1, "select") &&
+        !parse_sees_word(parser, 1, "with"))
         statement->into_names = parse_names(parser, &statement->into_count);
     bool values = parse_sees_word(parser, 0, "values");
     statement->kind = values ? STATEMENT_INSERT_VALUES : STATEMENT_INSERT;
-    statement->query = parse_query(parser);
+    statement->query = parse_outer_query(parser);
 }
 
 static void parse_drop(struct sql_parser *parser, struct sql_statement *statement)
@@ -193,7 +196,7 @@ static void parse_describe(struct sql_parser *parser, struct sql_statement *stat
     statement->kind = STATEMENT_DESCRIBE;
     (void)parse_word(parser, "extended");
     if (parse_word(parser, "topic"))
-        statement->topic = parse_name(parser, "the name of a topic");
+        statement->topic = parse_topic_name(parser, "the name of a topic");
     else
         parse_object(parser, statement);
 }
@@ -230,7 +233,7 @@ static struct sql_statement *parse_one(struct sql_parser *parser)
         parse_object(parser, statement);
         parse_need_word(parser, "rename");
         parse_need_word(parser, "to");
-        statement->new_name = parse_name(parser, "the new name");
+        statement->new_name = parse_topic_name(parser, "the new name");
     } else if (parse_word(parser, "drop")) {
         parse_drop(parser, statement);
     } else if (parse_word(parser, "show") || parse_word(parser, "list")) {
@@ -245,7 +248,7 @@ static struct sql_statement *parse_one(struct sql_parser *parser)
     } else if (parse_sees_word(parser, 0, "select") || parse_sees_word(parser, 0, "with") ||
                parse_sees_word(parser, 0, "values") || parse_sees_sign(parser, 0, "(")) {
         statement->kind = STATEMENT_SELECT;
-        statement->query = parse_query(parser);
+        statement->query = parse_outer_query(parser);
     } else if (parser->token->kind != TOKEN_END && !parse_sees_sign(parser, 0, ";")) {
         parse_expected(parser,
             "a statement: SELECT, CREATE, INSERT, DROP, SHOW, DESCRIBE, EXPLAIN, "

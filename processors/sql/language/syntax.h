@@ -24,15 +24,18 @@ struct sql_place {
 enum sql_expr_kind {
     EXPR_LITERAL,  /* `constant` */
     EXPR_COLUMN,   /* `names`: column, or relation and column, or further names for fields */
-    EXPR_STAR,     /* *, or relation.*: in a SELECT list and in COUNT(*) */
+    EXPR_STAR,     /* *, or relation.*: in COUNT(*), and in a SELECT list, EXCEPT `args` */
     EXPR_CALL,     /* the function or the operator names[0], with `args` */
     EXPR_CASE,     /* args: condition and result in turns, and at the end the result of ELSE */
     EXPR_CAST,     /* args[0] becomes a value of `type` */
     EXPR_IN,       /* args[0] equals one of the others */
     EXPR_QUERY,    /* the only value of `query` */
     EXPR_EXISTS,   /* `query` has a row */
-    EXPR_IN_QUERY, /* args[0] is a value of `query` */
+    EXPR_IN_QUERY, /* args[0] is a value of `query`; both have the same type */
 };
+
+/* The name of the call that stands for (a, b, ...) until the parser has rewritten its comparison. */
+#define SQL_ROW "(,)"
 
 struct sql_order {
     struct sql_expr *expr;
@@ -180,13 +183,19 @@ struct sql_from {
     struct bytes alias;        /* the name for other parts of the query; empty: none */
     struct bytes *column_names;
     size_t column_name_count;
+    bool all_named; /* `column_names` must name each column */
     struct sql_window window;
-    struct sql_query *query;      /* FROM_QUERY */
+    struct sql_query *query; /* FROM_QUERY */
+    /* `query` stands for a join in parentheses. The names of its relations are visible outside, and
+     * bind.h adds the columns that are used there to its SELECT list. */
+    bool nested;
     struct sql_expr *expr;        /* the array of UNNEST; the path of a file */
     bool ordinality;              /* UNNEST ... WITH ORDINALITY */
+    bool exploded;                /* UNNEST that stands for EXPLODE in the SELECT list */
     struct sql_property *options; /* of a file */
     size_t option_count;
     enum sql_join join;
+    bool comma, natural; /* JOIN_CROSS was written as a comma; NATURAL JOIN */
     struct sql_expr *on;
     struct bytes *using_names;
     size_t using_count;
@@ -197,9 +206,11 @@ struct sql_from {
     /* ---- set by bind.h ---- */
     struct sql_column *columns;
     size_t column_count;
-    /* For FROM_NAME: the named relation. NULL if the name is that of a WITH query, `query`. */
+    /* For FROM_NAME: the named relation. NULL if the name is that of a WITH query, `query`. A view,
+     * and a WITH query that is read only here, become FROM_QUERY. */
     const struct sql_relation *relation;
     uint32_t index;         /* unique among the statement's relations: see sqlite_text.c */
+    bool by_fields;         /* UNNEST: the query names the fields of the element, not the element */
     bool *used;             /* which columns the query needs */
     uint32_t window_column; /* index of window_start, if there is a window */
     struct sql_expr *time;  /* the time attribute, if it is needed; or NULL */
@@ -209,6 +220,7 @@ struct sql_item {
     struct sql_expr *expr;
     struct bytes name; /* of the column; never empty after bind.h */
     bool named;        /* AS was given */
+    bool is_column;    /* set by bind.h: it was written as the name of a column */
 };
 
 enum sql_emit { EMIT_DEFAULT, EMIT_CHANGES, EMIT_FINAL, EMIT_EVERY };
@@ -230,6 +242,7 @@ struct sql_with {
     struct bytes *column_names;
     size_t column_name_count;
     struct sql_query *query;
+    /* After bind.h: the last SELECT of `query` has `query` itself in its FROM, once. */
     bool recursive;
     struct sql_with *next;
 };
@@ -247,7 +260,11 @@ struct sql_query {
     struct sql_expr *where;
     struct sql_expr **groups;
     size_t group_count;
+    bool group_all; /* GROUP BY ALL */
+    uint64_t *sets; /* ROLLUP, CUBE and GROUPING SETS: each has a bit for each of `groups` */
+    size_t set_count;
     struct sql_expr *having;
+    struct sql_expr *qualify; /* bind.h turns it into the WHERE of an outer query */
     struct sql_named_over *windows;
     size_t window_count;
     struct sql_expr **values; /* VALUES (...), (...): all values, in place of a SELECT list */
@@ -274,6 +291,9 @@ struct sql_query {
     /* What to compute for the result: the expressions of the SELECT list, HAVING and ORDER BY. If
      * the query has groups, they read the values of a group and of its aggregates. */
     struct sql_expr **outputs, *having_output, **order_outputs;
+    /* Of a query in an expression: what it reads from the query that has this expression. */
+    struct sql_expr **outer_values;
+    size_t outer_value_count;
     bool correlated;   /* it uses columns of `parent` */
     bool needs_sqlite; /* it has subqueries, window functions or the like */
 };

@@ -189,12 +189,12 @@ static char *run_query(const struct sql_topics *topics, struct sql_script *scrip
 char *sql_test_select(
     const struct sql_topics *topics, const char *text, enum sql_engine engine, size_t memory)
 {
-    const char *select = strstr(text, "SELECT");
-    const char *with = strstr(text, "WITH w"), *values = strstr(text, "VALUES");
-    select = with && with < select ? with : select;
-    select = values && (!select || values < select) ? values : select;
-    const char *hint = strstr(text, SQL_DIALECT_7 "SELECT");
-    select = hint ? hint : select;
+    const char *select = text; /* the last statement */
+    for (bool complete = true; complete;) {
+        const char *next = select + sql_statement_end(bytes_text(select), &complete);
+        complete &= next[strspn(next, " \n")] != '\0';
+        select = complete ? next : select;
+    }
     struct sql_script script;
     struct sql_error error = { 0 };
     struct sql_prepared prepared = { 0 };

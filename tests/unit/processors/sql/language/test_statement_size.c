@@ -38,8 +38,16 @@ TEST(statement_size, has_a_limit)
         { "SELECT a", "", "", " BETWEEN 1 AND 1", " FROM t", 60, complex },
         { "SELECT ", "CASE ", "a", " WHEN 1 THEN 1 WHEN 2 THEN 2 END", " FROM t", 60, complex },
         { "SELECT a", ",1+1", "", "", " FROM t", 200000, complex },
-        { "", "SELECT *,* FROM (", "SELECT * FROM t", ") x", "", 30, complex },
-        { "", "EXPLAIN ", "SELECT 1", "", "", 100000, "error: more than 100 " },
+        { "", "SELECT *,* FROM (", "SELECT * FROM t", ") x", "", 30,
+            "error: a query can have at most 10000 columns" },
+        { "", "EXPLAIN ", "SELECT 1", "", "", 100000, "error: more than 256 " },
+        { "SELECT a", "+1", "", "", " FROM t", 100000,
+            "error: the expression has more than 1000 " },
+        { "SELECT 1 FROM ", "(", "t", ")", "", 100000, "error: more than 256 " },
+        { "SELECT 1 FROM t", ",t", "", "", "", 1000, "error: a statement can have at most 1000 " },
+        { "SELECT 1 FROM t GROUP BY CUBE (a", ",a", "", "", ")", 12,
+            "error: GROUP BY can have at most 4096 " },
+        { "SELECT ", "true > ALL (SELECT ", "true", ")", "", 60, complex },
         { "SELECT ", "+ ", "a", "", " FROM t", 400000, "5\n" },
     };
     for (size_t i = 0; i < ARRAY_COUNT(statements); i++) {
