@@ -367,7 +367,8 @@ const struct sql_from *plan_record_order(
     const struct sql_from *from = query->from;
     while (column->arg_count && column->kind != EXPR_COLUMN)
         column = column->args[0];
-    while (from && (from != column->from || !from->relation))
+    while (
+        from && (from != column->from || !from->relation || from->relation->kind == RELATION_TABLE))
         from = from->next;
     from = from ? from : query->from;
     return from && from->relation ? from : NULL;

@@ -19,6 +19,28 @@ void plan_step(const struct planner *planner, const char *format, ...)
 
 /* ---- one SELECT ------------------------------------------------------------------------------ */
 
+/* Return whether the rows of a query's only relation reach it one by one, without being stored. */
+static bool streams_rows(struct planner *planner, const struct sql_query *query)
+{
+    return query->from && !query->from->next && query->from->window.kind != WINDOW_SESSION &&
+           !plan_note(planner, query)->select_outer.count;
+}
+
+/* Return the relation whose current record is the source of each row of a query, if only subqueries
+ * that filter and compute columns lie between them. Otherwise return NULL. */
+static const struct sql_from *records_below(struct planner *planner, const struct sql_query *query)
+{
+    while (streams_rows(planner, query)) {
+        if (query->from->relation)
+            return query->from;
+        query = query->from->query;
+        if (!query || query->grouped || query->distinct || query->order_count || query->other ||
+            query->needs_sqlite || plan_note(planner, query)->readers > 1)
+            break;
+    }
+    return NULL;
+}
+
 static struct sql_op *plan_groups(struct select *select, struct sql_op *input)
 {
     struct executor *executor = select->executor;
@@ -30,8 +52,9 @@ static struct sql_op *plan_groups(struct select *select, struct sql_op *input)
     *copy = *query;
     copy->groups = plan_list(select, query->groups, query->group_count);
     copy->aggregates = plan_list(select, query->aggregates, query->aggregate_count);
+    const struct sql_from *below = records_below(select->planner, query);
     for (size_t i = 0; i < query->aggregate_count; i++)
-        records[i] = plan_record_order(query, query->aggregates[i]);
+        records[i] = below ? below : plan_record_order(query, query->aggregates[i]);
     plan_step(select->planner, "add each row to its group; there are %zu aggregates",
         query->aggregate_count);
     select->after_groups = true;

@@ -34,7 +34,7 @@ x {ALL}: CASE $i WHEN $i THEN $x ELSE $x END
 x {ALL}: COALESCE($x, $x)
 x {ALL}: IF($b, $x, $x)
 x {ORDERED}: NULLIF($x, $x)
-x imwdvty: {{GREATEST|LEAST}}($x, $x)
+x imwdvty: {{GREATEST|LEAST}}($x, $x) ~ CASE WHEN $2 IS NOT NULL AND $3 IS NOT NULL THEN $1($2, $3) END
 x imwd: ($x {{+|-}} $x)
 x imwd: (- $x)
 x imwd: ABS($x)

@@ -54,7 +54,7 @@ class Maker:
                 continue
             parts.append(argument(hole[1].replace("x", x)) if hole[1] else text(self.rng.choice(hole[2].split("|"))))
             filled.append(parts[-1])
-        sides = [iter(part[side] for part in filled) for side in (0, 1)]
+        sides = [iter([part[side] for part in filled]) for side in (0, 1)]
         return (HOLE.sub(lambda _: next(sides[0]), ours),
                 re.sub(r"\$(\d)", lambda hole: parts[int(hole[1]) - 1][1], theirs) if theirs
                 else HOLE.sub(lambda _: next(sides[1]), ours))

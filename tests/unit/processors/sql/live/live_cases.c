@@ -359,10 +359,14 @@ static void write_aggregate(struct maker *maker)
     } forms[] = { { "COUNT(", ")", "ndvmb" }, { "COUNT(DISTINCT ", ")", "ndvmb" },
         { "SUM(", ")", "ndm" }, { "SUM(DISTINCT ", ")", "ndm" }, { "AVG(", ")", "ndm" },
         { "AVG(DISTINCT ", ")", "nd" }, { "MIN(", ")", "ndvm" }, { "MAX(", ")", "ndvm" },
-        { "TOPK(", ", 2)", "ndv" }, { "COLLECT_SET(", ")", "nvd" },
-        { "COLLECT_LIST(", ")", "nv" } };
+        { "TOPK(", ", 2)", "ndv" }, { "COLLECT_SET(", ")", "nvd" }, { "COLLECT_LIST(", ")", "nv" },
+        { "MEDIAN(", ")", "ndm" }, { "MODE(", ")", "nvm" }, { "STRING_AGG(DISTINCT ", ")", "nv" },
+        { "TOPKDISTINCT(", ", 2)", "nv" } };
     size_t at = below(maker, ARRAY_COUNT(forms) + 2);
     size_t kinds = maker->made->form >= LIVE_TABLE_ROWS ? 2 : 5;
+    /* A join or another query can change the order of a list, so it is sorted. */
+    bool sorts = at < ARRAY_COUNT(forms) && strcmp(forms[at].start, "COLLECT_LIST(") == 0;
+    out_text(maker->text, sorts ? "ARRAY_SORT(" : "");
     if (at >= ARRAY_COUNT(forms)) {
         out_text(maker->text, "COUNT(*)");
     } else {
@@ -376,6 +380,7 @@ static void write_aggregate(struct maker *maker)
         write_condition(maker);
         out_text(maker->text, ")");
     }
+    out_text(maker->text, sorts ? ")" : "");
 }
 
 /* Write SELECT with groups and aggregates. `window`: the column of a window, or NULL. `from`: the

@@ -201,7 +201,19 @@ TEST(aggregates, keep_the_order_of_subqueries_and_arrays)
     check_select(&topics,
         "SELECT FIRST(s), LAST(s), COLLECT_LIST(i), MAX_BY(s, d) FROM (SELECT * FROM t WHERE "
         "_partition = 0)",
-        "home|cart|[3,1,3]|cart\n");
+        "cart|home|[3,1,3]|cart\n");
+    check_select(&topics,
+        "SELECT FIRST(s), LATEST_BY_OFFSET(s), COLLECT_LIST(i) FROM (SELECT * FROM (SELECT s, i "
+        "FROM t) WHERE i < 7)",
+        "ad|cart|[2,3,1,3]\n");
+    check_select(&topics, "SELECT FIRST(s), COLLECT_LIST(i) FROM (SELECT * FROM t ORDER BY s DESC)",
+        "search|[1,3,3,2,7]\n");
+    check_select(&topics, "SELECT COLLECT_LIST(u.k) FROM t JOIN u ON t.i = u.i + 1 AND u.k <> 'b'",
+        "[\"d\",\"c\",\"c\"]\n");
+    check_select(&topics,
+        "SELECT LAST(s) OVER w, STRING_AGG(s) OVER w, MEDIAN(i) OVER w, VARIANCE(i) OVER w FROM t "
+        "WHERE d > 1 WINDOW w AS (ORDER BY d ROWS 1 PRECEDING) ORDER BY d",
+        "search|search|1.0|NULL\ncart|search,cart|2.0|2.0\nad|cart,ad|2.5|0.5\n");
     check_select(&topics,
         "SELECT COLLECT_LIST(e) FROM t, UNNEST(ARRAY[i, 0, -1]) AS a(e) WHERE i = 7", "[7,0,-1]\n");
     sql_topics_done(&topics);
