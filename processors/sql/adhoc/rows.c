@@ -558,8 +558,13 @@ int sql_scanner_open(struct sql_scanner *scanner, struct sql_run *run, const str
             r == -ENOENT ? "it does not exist" : c_strerror(-r));
     scanner->busy = mem_zalloc(scanner->count + 1, sizeof(*scanner->busy));
     scanner->first = mem_zalloc(scanner->count + 1, sizeof(*scanner->first));
-    for (size_t i = 0; i < scanner->count; i++)
+    const struct sql_topic_end *noted = sql_run_topic_end(run, relation->topic);
+    for (size_t i = 0; i < scanner->count; i++) {
+        int64_t end = !noted ? INT64_MAX : i < noted->count ? noted->partitions[i].end : 0;
         scanner->first[i] = scanner->partitions[i].start;
+        if (scanner->partitions[i].end > end)
+            scanner->partitions[i].end = end;
+    }
     if (relation->kind == RELATION_TABLE)
         r = find_newest(scanner);
     return r ? r : restrict_offsets(scanner, needed);

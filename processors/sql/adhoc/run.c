@@ -44,6 +44,35 @@ void sql_run_misfit(struct sql_run *run, const char *reason)
         (void)snprintf(run->misfit, sizeof(run->misfit), "%s", reason);
 }
 
+const struct sql_topic_end *sql_run_topic_end(const struct sql_run *run, struct bytes topic)
+{
+    const struct sql_topic_end *end = (run->outer ? run->outer : run)->ends;
+    while (end && !bytes_equal(end->topic, topic))
+        end = end->next;
+    return end;
+}
+
+static void topic_end_done(void *end)
+{
+    mem_free(((struct sql_topic_end *)end)->partitions);
+}
+
+/* Note where a topic ends. If that fails, the operator that reads it reports why. */
+static void note_topic_end(
+    void *context, const struct sql_from *from, const struct sql_needed *needed)
+{
+    struct sql_run *run = context;
+    const struct sql_relation *relation = from->relation;
+    if (relation->kind == RELATION_LIST || relation->kind == RELATION_FILE ||
+        sql_run_topic_end(run, relation->topic))
+        return;
+    struct sql_topic_end noted = { .next = run->ends, .topic = relation->topic };
+    if (run->source->open(run->source->context, noted.topic, &noted.partitions, &noted.count))
+        return;
+    run->ends = executor_own(&run->plan->executor, sizeof(noted), topic_end_done);
+    *run->ends = noted;
+}
+
 /* Reset the counters before the operators run the query again. */
 static void begin_again(struct sql_run *run)
 {
@@ -66,7 +95,8 @@ static int begin(struct sql_run *run)
     begin_again(run);
     run->plan = mem_alloc(sizeof(*run->plan));
     executor_init(&run->plan->executor, run);
-    run->plan->result = plan_statement(&run->plan->executor, NULL);
+    run->plan->result =
+        plan_statement(&run->plan->executor, &(struct plan_steps){ note_topic_end, NULL, run });
     op_open(run->plan->result);
     return run->plan->executor.status;
 }
@@ -96,4 +126,5 @@ void sql_run_done(struct sql_run *run)
         executor_done(&run->plan->executor);
     mem_free(run->plan);
     run->plan = NULL;
+    run->ends = NULL;
 }

@@ -56,6 +56,13 @@ struct sql_run {
     const struct sql_run *outer; /* for a subquery: the enclosing run; otherwise NULL */
     struct sql_scan *scan;
     struct sql_plan *plan;
+    /* Where the topics of a plan ended when it began, so that all its relations see the same. */
+    struct sql_topic_end {
+        struct sql_topic_end *next;
+        struct bytes topic;
+        struct sql_offsets *partitions;
+        size_t count;
+    } * ends;
 };
 
 /* Compute the next rows, and pass them to run->row until that returns false. The first call starts
@@ -78,6 +85,8 @@ static inline bool sql_run_cancelled(const struct sql_run *run)
 {
     return atomic_load(&run->cancelled) || (run->outer && atomic_load(&run->outer->cancelled));
 }
+/* Return where a topic ended when the query began, or NULL if that was not noted. */
+const struct sql_topic_end *sql_run_topic_end(const struct sql_run *run, struct bytes topic);
 /* Set the message of an error, and return `status`. */
 int sql_run_fails(struct sql_run *run, int status, const char *format, ...) PRINTF_LIKE(3, 4);
 /* Add `size` to the query's memory use. Returns false if that exceeds the limit. */

@@ -11,6 +11,7 @@
 enum {
     STACK_MAX = 2 << 20, /* a thread has 8 MiB; expressions need the rest */
     PLAN_MIN = 4 << 20,  /* a plan may be this large whatever the memory limit is */
+    LIST_MIN = 64 << 10, /* and so may the list of an aggregate */
     SMALL_SHARE = 256,   /* rows that take this part of the limit are not worth moving */
 };
 
@@ -53,6 +54,12 @@ void executor_lacks_memory(struct executor *executor, struct bytes what)
     (void)snprintf(name, sizeof(name), "%.*s", (int)what.len, (const char *)what.data);
     if (!executor->status)
         executor->status = sql_run_lacks_memory(executor->run, name, executor->run->memory_max);
+}
+
+void executor_check_list(struct executor *executor, const struct sql_expr *aggregate, size_t size)
+{
+    if (size > executor->run->memory_max && size > LIST_MIN)
+        executor_lacks_memory(executor, aggregate->names[0]);
 }
 
 bool executor_continues(struct executor *executor)

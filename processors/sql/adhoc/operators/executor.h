@@ -30,6 +30,8 @@ void executor_fail(struct executor *executor, int status, const char *format, ..
     PRINTF_LIKE(3, 4);
 /* Set the error that `what` needs more memory than the query may have. */
 void executor_lacks_memory(struct executor *executor, struct bytes what);
+/* Set that error if the list of an aggregate, which can't leave the memory, is too large. */
+void executor_check_list(struct executor *executor, const struct sql_expr *aggregate, size_t size);
 /* Return whether there is no error, and the query is not cancelled. */
 bool executor_continues(struct executor *executor);
 /* Like executor_continues, for functions that recurse. Sets an error if the stack is too deep. */

@@ -205,8 +205,7 @@ static struct sql_value merge_aggregate(struct group *group, size_t index, struc
     group->list.entries.len = group->list.ordered = 0;
     while (next_entry(group, index, false)) {
         sql_list_add(aggregate, &group->list, buffer_bytes(group->entry));
-        if (group->list.entries.len > executor->run->memory_max)
-            executor_lacks_memory(executor, aggregate->expr->names[0]);
+        executor_check_list(executor, aggregate->expr, group->list.entries.len);
     }
     struct sql_value value = sql_aggregate_value(
         aggregate, &group->cells[index], sql_list_entries(aggregate, &group->list), frame);

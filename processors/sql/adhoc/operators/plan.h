@@ -12,14 +12,14 @@
 
 #include "processors/sql/adhoc/operators/operators.h"
 
-/* Receives the steps of a plan, for EXPLAIN. */
+/* Receives the steps of a plan: each topic, file or list that it reads, and the others as text. */
 struct plan_steps {
     void (*read)(void *context, const struct sql_from *from, const struct sql_needed *needed);
-    void (*other)(void *context, const char *text);
+    void (*other)(void *context, const char *text); /* may be NULL */
     void *context;
 };
 
-/* Return the operator that makes the result of the executor's query. `steps` may be NULL. */
+/* Return the operator that makes the result of the executor's query. */
 struct sql_op *plan_statement(struct executor *executor, const struct plan_steps *steps);
 
 /* ---- for the plan*.c files ------------------------------------------------------------------- */
@@ -80,6 +80,11 @@ const struct sql_expr *plan_expr(struct select *select, const struct sql_expr *e
 struct exprs plan_exprs(struct select *select, struct exprs exprs);
 /* Like plan_expr, for a list in the tree. */
 struct sql_expr **plan_list(struct select *select, struct sql_expr *const *exprs, size_t count);
+/* Make a call with one or two arguments. The caller sets its type and `run`. */
+struct sql_expr *plan_call(
+    struct executor *executor, const char *name, struct sql_expr *a, struct sql_expr *b);
+/* Make an expression for a VALUE_INT plus a constant. The sum is limited to 64 bits. */
+struct sql_expr *plan_shifted(struct executor *executor, struct sql_expr *expr, int64_t shift);
 /* Return whether an expression is the call of an operator with `count` arguments. */
 bool is_operator(const struct sql_expr *expr, const char *name, size_t count);
 /* Add the operands of a chain of "and" or of "or" to a list. `expr` may be NULL. */

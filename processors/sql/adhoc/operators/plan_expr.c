@@ -25,6 +25,35 @@ void plan_split(
     }
 }
 
+struct sql_expr *plan_call(
+    struct executor *executor, const char *name, struct sql_expr *a, struct sql_expr *b)
+{
+    struct sql_expr *call = executor_alloc(executor, 1, sizeof(*call));
+    call->kind = EXPR_CALL;
+    *SQL_APPEND(&executor->arena, call->names, call->name_count) = bytes_text(name);
+    *SQL_APPEND(&executor->arena, call->args, call->arg_count) = a;
+    if (b)
+        *SQL_APPEND(&executor->arena, call->args, call->arg_count) = b;
+    return call;
+}
+
+static struct sql_value run_shifted(const struct sql_expr *expr, struct sql_frame *frame)
+{
+    struct sql_value value = sql_run(expr->args[0], frame);
+    if (!value_is_null(value) && __builtin_add_overflow(value.i, expr->constant.i, &value.i))
+        value.i = expr->constant.i < 0 ? INT64_MIN : INT64_MAX;
+    return value;
+}
+
+struct sql_expr *plan_shifted(struct executor *executor, struct sql_expr *expr, int64_t shift)
+{
+    struct sql_expr *shifted = plan_call(executor, "shifted", expr, NULL);
+    shifted->type = expr->type;
+    shifted->constant = value_int(shift);
+    shifted->run = run_shifted;
+    return shifted;
+}
+
 static struct sql_expr *copy_of(struct select *select, const struct sql_expr *expr)
 {
     struct sql_expr *copy = executor_alloc(select->executor, 1, sizeof(*copy));

@@ -81,50 +81,31 @@ static struct exprs conditions_of(const struct joining *joining, const struct sq
     return conditions;
 }
 
-/* Compute a time plus `constant`, limited to 64 bits. */
-static struct sql_value run_shifted(const struct sql_expr *expr, struct sql_frame *frame)
-{
-    struct sql_value time = sql_run(expr->args[0], frame);
-    if (!value_is_null(time) && __builtin_add_overflow(time.i, expr->constant.i, &time.i))
-        time.i = expr->constant.i < 0 ? INT64_MIN : INT64_MAX;
-    return time;
-}
-
 static struct sql_value run_not_after(const struct sql_expr *expr, struct sql_frame *frame)
 {
     struct sql_value a = sql_run(expr->args[0], frame), b = sql_run(expr->args[1], frame);
     return value_int(!value_is_null(a) && !value_is_null(b) && a.i <= b.i);
 }
 
-/* Add the condition that the time of `from` is at least (or at most) `shift` after the first
- * relation's. */
-static void add_within(struct joining *joining, struct relation *relation, int64_t shift, bool most)
+/* Add the condition a <= b for two times to the ON of a relation. */
+static void add_not_after(
+    struct joining *joining, struct relation *relation, struct sql_expr *a, struct sql_expr *b)
 {
-    struct within {
-        struct sql_expr shifted, compared, *first, *args[2];
-        struct bytes names[2];
-    } *made = executor_alloc(joining->executor, 1, sizeof(*made));
-    made->first = joining->relations[0].from->time;
-    made->names[0] = bytes_text("within");
-    made->names[1] = bytes_text("<=");
-    made->shifted = (struct sql_expr){ .kind = EXPR_CALL,
-        .names = &made->names[0],
-        .name_count = 1,
-        .args = &made->first,
-        .arg_count = 1,
-        .constant = value_int(shift),
-        .type = relation->from->time->type,
-        .run = run_shifted };
-    made->args[most] = &made->shifted;
-    made->args[!most] = relation->from->time;
-    made->compared = (struct sql_expr){ .kind = EXPR_CALL,
-        .names = &made->names[1],
-        .name_count = 1,
-        .args = made->args,
-        .arg_count = 2,
-        .type = sql_type_of(SQL_BOOLEAN),
-        .run = run_not_after };
-    exprs_add(joining->executor, &relation->on, &made->compared);
+    struct sql_expr *made = plan_call(joining->executor, "<=", a, b);
+    made->type = sql_type_of(SQL_BOOLEAN);
+    made->run = run_not_after;
+    exprs_add(joining->executor, &relation->on, made);
+}
+
+/* WITHIN limits how much older or newer a row may be than that of the first relation. */
+static void add_within(struct joining *joining, struct relation *relation)
+{
+    const struct sql_from *from = relation->from;
+    struct sql_expr *first = joining->relations[0].from->time;
+    add_not_after(
+        joining, relation, plan_shifted(joining->executor, first, -from->before_ms), from->time);
+    add_not_after(
+        joining, relation, from->time, plan_shifted(joining->executor, first, from->after_ms));
 }
 
 static void add_to_pool(struct joining *joining, struct exprs conditions)
@@ -211,8 +192,7 @@ static struct sql_op *plan_relation(
         struct sql_needed needed = SQL_NEEDED_ALL;
         for (size_t i = 0; i < conditions.count && !sessions; i++)
             sql_needed_by(&needed, from, conditions.items[i]);
-        if (steps)
-            steps->read(steps->context, from, &needed);
+        steps->read(steps->context, from, &needed);
         op = op_read(joining->executor, from, &needed);
     } else if (from->kind == FROM_UNNEST) {
         op = op_unnest(joining->executor, from, plan_expr(select, from->expr));
@@ -402,10 +382,8 @@ static void add_relation(struct joining *joining, const struct sql_from *from)
         .used = used_columns(joining, from) };
     relation->slot = row_slot_new(
         executor, &executor->frame.rows[from->index], sql_from_width(from), relation->used);
-    if (from->before_ms >= 0 && from->time && joining->count > 1) {
-        add_within(joining, relation, -from->before_ms, false);
-        add_within(joining, relation, from->after_ms, true);
-    }
+    if (from->before_ms >= 0 && from->time && joining->count > 1)
+        add_within(joining, relation);
     plan_add_inputs(joining->select->planner, from, &relation->inputs);
     relation->lateral = plan_needs_of(joining->select, &relation->inputs).relations;
     relation->prerequisite = relation->lateral;

@@ -1,6 +1,7 @@
 /* plan_lookup.c - finds in the conditions of a join what an index can look up. See plan.h. */
 #include "processors/sql/adhoc/operators/plan.h"
 #include "processors/sql/language/parse.h"
+#include "processors/sql/language/words.h"
 
 struct needs plan_needs_of(const struct select *select, const struct exprs *columns)
 {
@@ -97,21 +98,74 @@ static bool add_equality(struct terms *terms, const struct sql_expr *condition)
     return true;
 }
 
-static void add_bound(struct terms *terms, const struct sql_expr *condition)
+static void add_term(struct terms *terms, struct join_term term, bool low)
 {
     struct arena *arena = &terms->select->executor->arena;
+    if (low)
+        *SQL_APPEND(arena, terms->lows, terms->low_count) = term;
+    else
+        *SQL_APPEND(arena, terms->highs, terms->high_count) = term;
+}
+
+/* Return the value of a whole number or an interval that is constant, also with a minus sign. */
+static bool constant_of(const struct sql_expr *expr, int64_t *ret)
+{
+    bool negated = is_operator(expr, "-", 1);
+    expr = negated ? expr->args[0] : expr;
+    if (expr->kind != EXPR_LITERAL || expr->constant.tag != VALUE_INT ||
+        expr->constant.i == INT64_MIN)
+        return false;
+    *ret = negated ? -expr->constant.i : expr->constant.i;
+    return true;
+}
+
+/* Add the bound that follows from x - y <= limit, or from x - y >= limit if `least` is set. */
+static void add_difference(
+    struct terms *terms, const struct sql_expr *difference, int64_t limit, bool least)
+{
+    struct join_term term;
+    if (!is_operator(difference, "-", 2))
+        return;
+    enum sql_kind kind = (enum sql_kind)difference->args[0]->type.kind;
+    int stored = split_comparison(terms, difference, &term);
+    if (stored < 0 || (kind != SQL_BIGINT && kind != SQL_TIMESTAMP))
+        return;
+    term.sought = plan_shifted(
+        terms->select->executor, difference->args[1 - stored], stored ? -limit : limit);
+    add_term(terms, term, least == !stored);
+}
+
+/* Add the bounds of a band, such as a.time - b.time < limit or ABS(a.x - b.x) < limit. */
+static void add_band(struct terms *terms, const struct sql_expr *comparison, bool greater)
+{
+    int64_t limit;
+    int at = constant_of(comparison->args[1], &limit) ? 0 : 1;
+    if (!constant_of(comparison->args[1 - at], &limit))
+        return;
+    const struct sql_expr *value = comparison->args[at];
+    bool least = greater == !at;
+    if (value->kind != EXPR_CALL || value->arg_count != 1 || !word_equal(value->names[0], "abs")) {
+        add_difference(terms, value, limit, least);
+    } else if (!least) {
+        add_difference(terms, value->args[0], limit, false);
+        add_difference(terms, value->args[0], -limit, true);
+    }
+}
+
+static void add_bound(struct terms *terms, const struct sql_expr *condition)
+{
     struct join_term term;
     bool strict = is_operator(condition, "<", 2) || is_operator(condition, ">", 2);
     if (!strict && !is_operator(condition, "<=", 2) && !is_operator(condition, ">=", 2))
         return;
+    bool greater = condition->names[0].data[0] == '>';
     int stored = split_comparison(terms, condition, &term);
-    if (stored < 0 || sql_is_nested(term.stored->type))
-        return;
-    term.strict = strict;
-    if ((condition->names[0].data[0] == '>') == (stored == 0))
-        *SQL_APPEND(arena, terms->lows, terms->low_count) = term;
-    else
-        *SQL_APPEND(arena, terms->highs, terms->high_count) = term;
+    if (stored < 0) {
+        add_band(terms, condition, greater);
+    } else if (!sql_is_nested(term.stored->type)) {
+        term.strict = strict;
+        add_term(terms, term, greater == !stored);
+    }
 }
 
 /* Choose the range: two bounds of one expression, else of two, else one bound. */

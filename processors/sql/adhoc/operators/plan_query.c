@@ -9,7 +9,7 @@ void plan_step(const struct planner *planner, const char *format, ...)
 {
     char text[300];
     va_list args;
-    if (!planner->steps)
+    if (!planner->steps->other)
         return;
     va_start(args, format);
     (void)vsnprintf(text, sizeof(text), format, args);

@@ -127,8 +127,7 @@ static void merge(struct sliding *sliding, struct out *to, struct bytes other)
         return;
     (void)out_add(to, other.len);
     to->len = sql_accumulators_merge(&sliding->aggregates, to->data, len, other);
-    if (to->len > sliding->executor->run->memory_max)
-        executor_lacks_memory(sliding->executor, sliding->call->names[0]);
+    executor_check_list(sliding->executor, sliding->call, to->len);
 }
 
 /* Merge rows into an accumulator. Lists are merged in halves, which takes n log n. */
