@@ -15,6 +15,7 @@ import threading
 import uuid
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
+import batches
 import harness
 import java_tools
 import jvm
@@ -94,9 +95,9 @@ class Member:
         return reader
 
     def said(self, acks):
-        batches = [struct.pack(">qq", first, last) + array([struct.pack(">b", kind) for kind in kinds]) + b"\0"
-                   for first, last, *kinds in acks]
-        return array(batches)
+        ranges = [struct.pack(">qq", first, last) + array([struct.pack(">b", kind) for kind in kinds]) + b"\0"
+                  for first, last, *kinds in acks]
+        return array(ranges)
 
     def topics(self, acks):
         partition = struct.pack(">i", 0) + self.said(acks) + b"\0"
@@ -230,7 +231,7 @@ def test_records_are_shared_and_released_ones_come_again():
         produce(broker, topic, [b"0", b"1", b"2"])
         produce(broker, topic, [b"3", b"4"])
         assert a.fetch(records=3) == [(0, 2, 1)]
-        assert b"\x022" in a.records and b"\x023" not in a.records  # only the batches that were acquired
+        assert [batch["base"] for batch in batches.describe(a.records)] == [0]  # only the one that was acquired
         assert b.fetch() == [(3, 4, 1)]
         assert a.fetch(acks=[(0, 0, ACCEPT), (1, 2, RELEASE)], records=0) == [] and a.said_error == 0
         assert b.fetch(acks=[(3, 4, ACCEPT)]) == [(1, 2, 2)]
