@@ -2,6 +2,7 @@
 #include "broker/sql/catalog.h"
 
 #include "broker/config/json_text.h"
+#include "processors/sql/language/dialect.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
 
@@ -19,6 +20,14 @@ static char *text_of(const json_t *json, const char *name)
     return mem_strdup(text ? text : "");
 }
 
+/* Return a statement of an entry. Entries before format 8 do not have the member "format". */
+static char *statement_of(const json_t *json, const char *name)
+{
+    const char *text = json_string_value(json_object_get(json, name));
+    return text && !json_object_get(json, "format") ? sql_in_dialect_7(bytes_text(text))
+                                                    : text_of(json, name);
+}
+
 /* Read the value of an entry. Returns false if it is damaged. */
 static bool read_entry(struct bytes value, struct sql_entry *ret)
 {
@@ -26,8 +35,8 @@ static bool read_entry(struct bytes value, struct sql_entry *ret)
     if (!json)
         return false;
     *ret = (struct sql_entry){ .name = text_of(json, "name"),
-        .declaration = text_of(json, "declaration"),
-        .query = text_of(json, "query"),
+        .declaration = statement_of(json, "declaration"),
+        .query = statement_of(json, "query"),
         .processor = text_of(json, "processor"),
         .paused = json_is_true(json_object_get(json, "paused")) };
     json_decref(json);
@@ -69,9 +78,9 @@ void catalog_each(const struct storage *storage,
 void catalog_put(struct write_batch *writes, const struct sql_entry *entry)
 {
     struct out key = key_of(bytes_text(entry->name));
-    json_t *json = json_pack("{s:s, s:s, s:s, s:s, s:b}", "name", entry->name, "declaration",
+    json_t *json = json_pack("{s:s, s:s, s:s, s:s, s:b, s:i}", "name", entry->name, "declaration",
         entry->declaration, "query", entry->query ? entry->query : "", "processor",
-        entry->processor ? entry->processor : "", "paused", entry->paused);
+        entry->processor ? entry->processor : "", "paused", entry->paused, "format", 8);
     CHECK(json); /* all texts are UTF-8 */
     struct out value = { 0 };
     json_text_write(&value, json);

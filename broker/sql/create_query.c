@@ -6,6 +6,7 @@
 #include "broker/sql/operation.h"
 #include "processors/plugin/module.h"
 #include "processors/sql/catalog/declaration.h"
+#include "processors/sql/session/replace.h"
 #include "protocol/base/mem.h"
 
 /* ---- steps ----------------------------------------------------------------------------------- */
@@ -59,8 +60,7 @@ static char *processor_name(
     const struct operation *operation, const struct sql_statement *statement)
 {
     if (statement->kind == STATEMENT_INSERT)
-        return mem_printf("insert-%016llx", (unsigned long long)XXH3_64bits(operation->entry.query,
-                                                strlen(operation->entry.query)));
+        return sql_insert_name(bytes_text(operation->entry.query));
     if (module_name_valid(operation->entry.name, MODULE_NAME_MAX))
         return mem_strdup(operation->entry.name);
     return mem_printf("sql-%016llx",

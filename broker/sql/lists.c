@@ -4,6 +4,7 @@
 
 #include "broker/sql/lists.h"
 #include "processors/engine/listing.h"
+#include "processors/sql/language/dialect.h"
 #include "processors/sql/language/words.h"
 #include "protocol/base/mem.h"
 #include "protocol/formats/json/json.h"
@@ -69,6 +70,12 @@ static bool put_processor(void *context, const struct processors_info *info)
     return true;
 }
 
+static void put_query_text(struct out *out, const char *query)
+{
+    put_statement(out, "query", query);
+    out_printf(out, ",\"dialect\":%d", sql_is_dialect_7(bytes_text(query)) ? 7 : 8);
+}
+
 struct query_row {
     const struct sql_entry *entry;
     struct out *out;
@@ -83,7 +90,7 @@ static bool put_query(void *context, const struct processors_info *info)
     out_printf(row->out, ",\"records\":%" PRIu64 ",\"lag\":", info->records);
     out_printf(row->out, info->lag < 0 ? "null" : "%" PRId64, info->lag);
     put_text(row->out, "error", info->error);
-    put_statement(row->out, "query", row->entry->query);
+    put_query_text(row->out, row->entry->query);
     out_text(row->out, "}\n");
     row->found = true;
     return false;
@@ -106,7 +113,7 @@ static bool put_entry_query(void *context, const struct sql_entry *entry)
         return true;
     put_first(rows->out, "name", entry->name);
     put_text(rows->out, "state", entry->paused ? "PAUSED" : "STOPPED");
-    put_statement(rows->out, "query", entry->query);
+    put_query_text(rows->out, entry->query);
     out_text(rows->out, "}\n");
     return true;
 }

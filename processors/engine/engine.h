@@ -120,6 +120,7 @@ struct processor {
     bool unsaved;    /* storage does not have the registration of this version */
     bool trusted;    /* its plugin runs in the broker's process */
     bool bounded;    /* it processes only what its inputs had when it was loaded */
+    bool old_text;   /* its file is a script of format 7: see plugin_read_upgraded */
     char reason[PROCESSORS_ERROR_SIZE];
 
     struct work_job open_job;

@@ -80,6 +80,30 @@ static int processor_open_builtin(struct processor *processor)
     return r;
 }
 
+/* Open a script of format 7 from the text of its private copy. */
+static int processor_open_old_text(struct processor *processor, const char *path)
+{
+    struct processors *owner = processor->owner;
+    struct plugin_copy copy;
+    char *text, *reason = processor->reason;
+    int r = plugin_make_copy(&copy, path, owner->plugin_dir, reason, sizeof(processor->reason));
+    if (r)
+        return r;
+    r = plugin_read_upgraded(copy.path, &text, reason, sizeof(processor->reason));
+    if (r == 0 && owner->config.isolates_sql && !processor->trusted) {
+        r = processor_open_process(processor, "", text);
+    } else if (r == 0) {
+        r = plugin_open_text(
+            &processor->plugin, processor->file, text, reason, sizeof(processor->reason));
+        processor->module = processor->plugin.module;
+    }
+    if (r == 0)
+        processor->plugin.path = mem_strdup(copy.path);
+    plugin_end_copy(&copy, r == 0);
+    mem_free(text);
+    return r;
+}
+
 /* Open the file or the built-in module of a processor. Runs in the work pool. */
 static void processor_open_run(struct work_job *job)
 {
@@ -96,7 +120,10 @@ static void processor_open_run(struct work_job *job)
         mem_free(path);
         path = mem_strdup(processor->file);
     }
-    if (processor->trusted || !(plugin_is_native(path) || processor->owner->config.isolates_sql)) {
+    if (processor->old_text) {
+        processor->open_status = processor_open_old_text(processor, path);
+    } else if (processor->trusted ||
+               !(plugin_is_native(path) || processor->owner->config.isolates_sql)) {
         processor->open_status = plugin_open(
             &processor->plugin, path, dir, processor->reason, sizeof(processor->reason));
         processor->module = processor->plugin.module;
@@ -150,6 +177,7 @@ static void add_sibling(struct processor *first, const mr_processor *declaration
     sibling->instance = mem_strdup(first->instance);
     sibling->trusted = first->trusted;
     sibling->bounded = first->bounded;
+    sibling->old_text = first->old_text;
     sibling->unsaved = true;
     processor_limit_config(sibling, declaration);
     change_add(first->change, sibling, false);

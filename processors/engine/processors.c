@@ -200,6 +200,26 @@ static bool processors_has_instance(const struct processors *processors, const c
     return false;
 }
 
+static const char *base_name(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+    return slash ? slash + 1 : path;
+}
+
+/* Return whether a load continues with the state of a script of format 7. */
+static bool replaces_old_text(struct processors *processors, const struct processors_load *load)
+{
+    list_foreach (node, &processors->processors) {
+        const struct processor *old = list_entry(node, struct processor, link);
+        if (load->replace && old->old_text &&
+            strcmp(base_name(old->file), base_name(load->file)) == 0 &&
+            (!load->name || strcmp(load->name, old->name) == 0 ||
+                strcmp(load->name, old->instance) == 0))
+            return true;
+    }
+    return false;
+}
+
 void processors_load(struct processors *processors, struct processors_load *load)
 {
     size_t count = processors_count(processors);
@@ -220,6 +240,7 @@ void processors_load(struct processors *processors, struct processors_load *load
         processor->unsaved = true;
         processor->trusted = load->trusted;
         processor->bounded = load->until_end;
+        processor->old_text = replaces_old_text(processors, load);
         struct change *change = change_create(processors);
         change->load = load;
         change_add(change, processor, false);

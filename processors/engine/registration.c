@@ -2,20 +2,22 @@
  * Reads and writes the registration of a processor: the value of STORE_PROCESSOR, whose key is the
  * processor's name. After a restart, the broker loads the processor again from its registration.
  *
- *     u8 version | u8 flags (1: trusted, 2: bounded) | text file | text copy | text declared name
- *   | text instance
+ *     u8 version | u8 flags (1: trusted, 2: bounded, 4: old text) | text file | text copy
+ *   | text declared name | text instance
  *   | u32 number of settings | for each setting: text key | text value
  *
- * Version 1 has no flags. Before version 3, there is no instance: it is the processor's name. A
- * text is its length (u32) and its bytes. Integers are little-endian. `copy` is the name of the
- * plugin's private copy in `plugins` of the data directory; it is empty for a built-in module.
+ * Version 1 has no flags. Before version 3, there is no instance: it is the processor's name.
+ * Before version 4, SQL has the dialect of format 7. A text is its length (u32) and its bytes.
+ * Integers are little-endian. `copy` is the name of the plugin's private copy in `plugins` of the
+ * data directory; it is empty for a built-in module.
  */
 #include <errno.h>
 
 #include "processors/engine/engine.h"
 #include "protocol/base/mem.h"
 
-enum { ENTRY_VERSION = 3, SETTINGS_MAX = 10000, FLAG_TRUSTED = 1, FLAG_BOUNDED = 2 };
+enum { ENTRY_VERSION = 4, SETTINGS_MAX = 10000 };
+enum { FLAG_TRUSTED = 1, FLAG_BOUNDED = 2, FLAG_OLD_TEXT = 4 };
 
 static void registration_put_text(struct out *out, const char *text)
 {
@@ -28,7 +30,8 @@ void registration_write(const struct processor *processor, struct out *out)
 {
     *out_add(out, 1) = ENTRY_VERSION;
     *out_add(out, 1) = (uint8_t)((processor->trusted ? FLAG_TRUSTED : 0) |
-                                 (processor->bounded ? FLAG_BOUNDED : 0));
+                                 (processor->bounded ? FLAG_BOUNDED : 0) |
+                                 (processor->old_text ? FLAG_OLD_TEXT : 0));
     registration_put_text(out, processor->file);
     registration_put_text(out, processor->copy);
     registration_put_text(out, processor->declared_name);
@@ -107,6 +110,9 @@ int registration_read(
     processor->registered = true;
     processor->trusted = head == 2 && value.data[1] & FLAG_TRUSTED;
     processor->bounded = head == 2 && value.data[1] & FLAG_BOUNDED;
+    processor->old_text =
+        version < 4 ? plugin_upgrade(processor->file, processor->config, processor->config_count)
+                    : value.data[1] & FLAG_OLD_TEXT;
     *ret = processor;
     return 0;
 }

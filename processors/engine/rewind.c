@@ -127,6 +127,7 @@ static void add_successor(struct change *change, const struct processor *old)
     processor->instance = mem_strdup(old->instance);
     processor->trusted = old->trusted;
     processor->bounded = old->bounded;
+    processor->old_text = old->old_text;
     processor->unsaved = true;
     processor_limit_config(processor, old->declaration);
     change_add(change, processor, false);

@@ -34,6 +34,9 @@ struct loader {
     int (*open_file)(const char *path, struct loader_result *result);
     int (*open_text)(struct bytes text, struct loader_result *result);
     void (*close)(void *handle);
+    /* Return a text that was loaded in format 7 or earlier so that it keeps its meaning. The caller
+     * frees it with mem_free. May be NULL. */
+    char *(*upgrade)(struct bytes text);
 };
 
 extern const struct loader shared_object_loader, sql_loader;

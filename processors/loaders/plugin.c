@@ -202,16 +202,24 @@ static int plugin_use(
         sizeof(result->error));
 }
 
+/* Read a file as UTF-8. *ret points into one of the two buffers. */
+static int plugin_read_text(
+    const struct report *report, struct out *content, struct out *converted, struct bytes *ret)
+{
+    int r = plugin_read_file(report, content);
+    if (r == 0 && text_decode(bytes_of(content->data, content->len), converted, ret))
+        return plugin_fail(report, -EINVAL, "it is not valid UTF-16");
+    return r;
+}
+
 static int plugin_load_text(const struct report *report, const char *path, struct plugin *ret)
 {
     struct report copy = { report->error, report->size, path, report->loader };
     struct loader_result result = { 0 };
     struct out content = { 0 }, converted = { 0 };
     struct bytes text = { NULL, 0 };
-    int r = plugin_read_file(&copy, &content);
-    if (r == 0 && text_decode(bytes_of(content.data, content.len), &converted, &text)) {
-        r = plugin_fail(report, -EINVAL, "it is not valid UTF-16");
-    } else if (r == 0) {
+    int r = plugin_read_text(&copy, &content, &converted, &text);
+    if (r == 0) {
         r = plugin_use(ret, report->loader, &result, report->loader->open_text(text, &result));
         r = r ? plugin_fail(report, r, "%s", result.error) : 0;
     }
@@ -299,10 +307,45 @@ int plugin_open_builtin(
 int plugin_open_text(
     struct plugin *plugin, const char *file, const char *text, char *error, size_t error_size)
 {
+    const struct loader *loader =
+        plugin_is_builtin(file) ? builtin_loader(file) : find_loader(file);
+    const struct report report = { error, error_size, file, loader };
+    struct loader_result result = { 0 };
+    if (!loader || !loader->open_text)
+        return plugin_fail(&report, -EINVAL, "it is not made from a text");
+    int r = plugin_use(plugin, loader, &result, loader->open_text(bytes_text(text), &result));
+    if (r) {
+        (void)snprintf(error, error_size, "%s", result.error);
+        plugin_close(plugin);
+    }
+    return r;
+}
+
+/* ---- texts of format 7 ----------------------------------------------------------------------- */
+
+bool plugin_upgrade(const char *file, struct setting *settings, size_t setting_count)
+{
     const struct loader *loader = builtin_loader(file);
-    const struct setting setting = { loader ? loader->setting : "", text };
-    const struct plugin_builtin builtin = { file, NULL, &setting, 1 };
-    return plugin_open_builtin(plugin, &builtin, error, error_size);
+    for (size_t i = 0; loader && loader->upgrade && i < setting_count; i++) {
+        if (strcmp(settings[i].key, loader->setting) != 0)
+            continue;
+        const char *old = settings[i].value;
+        settings[i].value = loader->upgrade(bytes_text(old));
+        mem_free((void *)(uintptr_t)old);
+    }
+    return !plugin_is_builtin(file) && find_loader(file)->upgrade;
+}
+
+int plugin_read_upgraded(const char *path, char **ret, char *error, size_t error_size)
+{
+    const struct report report = { error, error_size, path, find_loader(path) };
+    struct out content = { 0 }, converted = { 0 };
+    struct bytes text = { NULL, 0 };
+    int r = plugin_read_text(&report, &content, &converted, &text);
+    *ret = r == 0 && report.loader->upgrade ? report.loader->upgrade(text) : NULL;
+    out_done(&content);
+    out_done(&converted);
+    return r;
 }
 
 /* ---- trying it in a child process ------------------------------------------------------------ */

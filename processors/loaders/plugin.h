@@ -44,12 +44,19 @@ struct plugin_builtin {
 bool plugin_is_builtin(const char *file);
 /* Return the text from which a loader makes the module, or NULL if there is none. */
 const char *plugin_builtin_text(const struct plugin_builtin *builtin);
-/* Open the built-in module `file` from such a text, as plugin_open_builtin does. */
+/* Open `file`, a built-in module or a script, from this text, as plugin_open_builtin does. */
 int plugin_open_text(struct plugin *plugin, const char *file, const char *text, char *error,
     size_t error_size) MUST_CHECK;
 /* Open a built-in module into a zeroed `plugin`. Returns 0, or -errno with a message in `error`. */
 int plugin_open_builtin(struct plugin *plugin, const struct plugin_builtin *builtin, char *error,
     size_t error_size) MUST_CHECK;
+
+/* Upgrade the settings of a plugin that was loaded in format 7 or earlier; their values are from
+ * mem_alloc. Returns whether its file must be read with plugin_read_upgraded from now on. */
+bool plugin_upgrade(const char *file, struct setting *settings, size_t setting_count);
+/* Read such a file for plugin_open_text. The caller frees *ret with mem_free; it is NULL for a kind
+ * of file that needs no upgrade. Returns 0, or -errno with a message in `error`. */
+int plugin_read_upgraded(const char *path, char **ret, char *error, size_t error_size) MUST_CHECK;
 
 /* Copy `file` to `dir`/<hash of its content> and load the copy. Creates `dir` if it is missing.
  * `file` may already be such a copy. Returns 0, or -errno with a message in `error`. */

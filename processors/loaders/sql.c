@@ -1,5 +1,6 @@
 /* Loads a script of continuous queries as a module. */
 #include "processors/loaders/loader.h"
+#include "processors/sql/language/dialect.h"
 #include "processors/sql/live/module.h"
 
 static int open_script(struct bytes text, struct loader_result *result)
@@ -21,4 +22,5 @@ const struct loader sql_loader = {
     .setting_help = "a script of queries",
     .open_text = open_script,
     .close = close_script,
+    .upgrade = sql_in_dialect_7,
 };

@@ -29,8 +29,9 @@ struct wal_events;
  *   6  offsets committed by a transaction have the LSN of their TxnOffsetCommit. Versions with this
  *      format wrote 5 into millrace.format
  *   7  write-ahead files may replace others (wal_format.h), and records refer to large batches
+ *   8  stored SQL has the current dialect, unless it has a hint; queries have new kinds of state
  */
-#define STORAGE_FORMAT 7
+#define STORAGE_FORMAT 8
 
 /* Open the data directory and recover its state. Blocks. Returns and logs the errors of
  * storage_open. */

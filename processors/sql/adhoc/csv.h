@@ -2,8 +2,8 @@
  * csv.h - finds the columns of a CSV file and their types, and reads its rows.
  *
  * All rows decide the types: a column is BIGINT, DOUBLE, DECIMAL, BOOLEAN or TIMESTAMP if each of
- * its cells is, or is missing (csv_cell.h). If two readings fit and give different values, the other
- * columns of the file decide. If they don't, a query that uses the column is refused.
+ * its cells is, or is missing (csv_cell.h). If two readings fit and give different values, the
+ * other columns of the file decide. If they don't, a query that uses the column is refused.
  */
 #ifndef SQL_CSV_H
 #define SQL_CSV_H

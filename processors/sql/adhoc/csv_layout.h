@@ -2,9 +2,9 @@
  * csv_layout.h - finds the delimiter of a CSV file, its title and its header, in its first rows.
  *
  * The delimiter is the one of comma, semicolon, tab and bar with which most rows have the same
- * number of cells, unless a line such as `sep=;` names it. A title is a row above the header in which
- * at most half of the cells are filled. The first other row is the header, unless it has the numbers
- * and dates of the rows below it.
+ * number of cells, unless a line such as `sep=;` names it. A title is a row above the header in
+ * which at most half of the cells are filled. The first other row is the header, unless it has the
+ * numbers and dates of the rows below it.
  */
 #ifndef SQL_CSV_LAYOUT_H
 #define SQL_CSV_LAYOUT_H

@@ -64,7 +64,8 @@ static size_t find_field(const struct sql_shape *shape, const struct json_string
     return shape->field_count;
 }
 
-/* Merge the members of an object or the elements of an array. Returns false if there are too many. */
+/* Merge the members of an object or the elements of an array. Returns false if there are too
+ * many. */
 static bool merge_parts(struct arena *arena, struct sql_shape *shape, struct bytes value, int depth)
 {
     struct json_iter iter;

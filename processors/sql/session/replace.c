@@ -2,11 +2,37 @@
 #include "processors/sql/session/replace.h"
 
 #include <errno.h>
+#include <xxhash.h>
 
 #include "processors/sql/catalog/declaration.h"
+#include "processors/sql/language/dialect.h"
 #include "processors/sql/language/relation.h"
 #include "processors/sql/live/module.h"
 #include "protocol/base/mem.h"
+
+char *sql_insert_name(struct bytes text)
+{
+    struct bytes hint = bytes_text(SQL_DIALECT_7 " ");
+    size_t from = bytes_begin_with(text, hint) ? hint.len : 0;
+    return mem_printf(
+        "insert-%016llx", (unsigned long long)XXH3_64bits(text.data + from, text.len - from));
+}
+
+bool sql_replaces_dialect_7(
+    const struct sql_catalog *catalog, const struct sql_statement *statement, struct bytes text)
+{
+    struct sql_entry entry;
+    char *insert = statement->kind == STATEMENT_INSERT ? sql_insert_name(text) : NULL;
+    bool found =
+        (insert || statement->replace) &&
+        catalog->find(catalog->context, insert ? bytes_text(insert) : statement->name, &entry);
+    mem_free(insert);
+    if (!found)
+        return false;
+    bool old = sql_is_dialect_7(bytes_text(entry.query));
+    sql_entry_done(&entry);
+    return old;
+}
 
 char *sql_replace_text(
     const struct sql_catalog *catalog, const struct sql_statement *statement, struct bytes text)

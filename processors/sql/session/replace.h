@@ -4,6 +4,12 @@
 
 #include "processors/sql/catalog/catalog.h"
 
+/* Return the name of the entry and the processor of INSERT INTO ... SELECT; free it with
+ * mem_free. */
+char *sql_insert_name(struct bytes text);
+/* Return whether a new query takes the place of one in the dialect of format 7, and its state. */
+bool sql_replaces_dialect_7(
+    const struct sql_catalog *catalog, const struct sql_statement *statement, struct bytes text);
 /* Return the text of a new query; free it with mem_free. If the query names no topic, the replaced
  * query's topic is added. After ALTER TABLE ... RENAME, that topic differs from the query's
  * name. */

@@ -1,6 +1,7 @@
 /* session_query.c - checks a new continuous query. See session.h. */
 #include <errno.h>
 
+#include "processors/sql/language/dialect.h"
 #include "processors/sql/language/names.h"
 #include "processors/sql/live/module.h"
 #include "processors/sql/session/replace.h"
@@ -26,15 +27,14 @@ static bool check_replace(struct sql_session *session, const char *text)
 }
 
 /* Check the query, append the declaration of its output to the reply, and register its schema. */
-static bool check_query(struct sql_session *session, const char *text)
+static bool check_query(struct sql_session *session, struct bytes own, const char *text)
 {
     const struct sql_catalog *catalog = session->catalog;
     const struct sql_statement *statement = session->execution->statement;
     struct out *declaration = &session->reply.declaration;
     struct sql_error error = { 0 };
     struct sql_entry target;
-    if (!sql_catalog_check(
-            catalog, statement, session->execution->text, sql_module_check, declaration, &error)) {
+    if (!sql_catalog_check(catalog, statement, own, sql_module_check, declaration, &error)) {
         sql_reply_refuse(&session->reply, &error);
         return false;
     }
@@ -53,13 +53,17 @@ void sql_session_query(struct sql_session *session)
 {
     const struct sql_statement *statement = session->execution->statement;
     struct bytes own = session->execution->text;
+    char *old =
+        sql_replaces_dialect_7(session->catalog, statement, own) ? sql_in_dialect_7(own) : NULL;
+    own = old ? bytes_text(old) : own;
     char *text = statement->replace ? sql_replace_text(session->catalog, statement, own)
                                     : mem_strndup((const char *)own.data, own.len);
-    if (check_query(session, text)) {
+    if (check_query(session, own, text)) {
         session->reply.kind = REPLY_QUERY;
         out_text(&session->reply.query, text);
     }
     mem_free(text);
+    mem_free(old);
 }
 
 /* ---- SELECT ... EMIT CHANGES ----------------------------------------------------------------- */

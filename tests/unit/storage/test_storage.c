@@ -154,7 +154,7 @@ static void open_stored(struct storage_test *test, const char *name)
     mem_free(command);
     storage_test_open(test);
     cr_assert(storage_was_unclean(test->storage));
-    cr_assert(platform_test_said(&test->platform, "has format 7 now"));
+    cr_assert(platform_test_said(&test->platform, "has format 8 now"));
 }
 
 TEST(storage, opens_a_directory_of_format_6)

@@ -27,6 +27,7 @@ fault_tests = {
   'power_cut': 300,
   'restore': 300,
   'service': 300,
+  'upgrade_sql': 300,
 }
 foreach name, seconds : fault_tests
   test(name, python, args: files(name + '.py'), suite: 'wire', protocol: 'tap', env: wire_env,

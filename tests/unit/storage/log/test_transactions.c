@@ -450,7 +450,7 @@ TEST(transactions, are_added_to_a_directory_of_format_1)
     cr_assert_eq(verdict(&world, 1, 3, false), PRODUCER_DUPLICATE);
     size_t len;
     uint8_t *text = platform_test_file(&world.test.platform, "millrace.format", &len);
-    cr_assert(len == 2 && memcmp(text, "7\n", 2) == 0, "older programs refuse it now");
+    cr_assert(len == 2 && memcmp(text, "8\n", 2) == 0, "older programs refuse it now");
     mem_free(text);
     world.sequence[1] = 3;
     data(&world, 1, 1);
