@@ -123,6 +123,7 @@ unit_tests = {
   'processors/sql/rows/format_records': [processors_dep],
   'processors/sql/rows/members': [processors_dep],
   'processors/sql/session/registered': [processors_dep],
+  'processors/sql/time/zone': [processors_dep],
   'processors/state/blocks': [processors_dep],
   'processors/state/partition_clock': [processors_dep],
   'processors/state/store_read': [processors_dep],
