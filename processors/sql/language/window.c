@@ -21,6 +21,9 @@ static void load_zone(struct sql_binder *binder, struct sql_window *window)
 
 void bind_window_bounds(struct sql_binder *binder, struct sql_window *window)
 {
+    if (window->kind != WINDOW_HOP && window->step_ms && window->step_ms != window->size_ms &&
+        !binder->dialect_7)
+        bind_fail(binder, window->place, "only a HOPPING window has ADVANCE BY");
     if (window->kind == WINDOW_TUMBLE || (window->kind == WINDOW_HOP && !window->step_ms))
         window->step_ms = window->size_ms;
     /* A session ends one gap after its last record in Flink, and with that record in ksqlDB. */

@@ -108,7 +108,7 @@ static void add_letters(struct compiler *compiler, struct bytes run)
     int c = run.data[0] == 'Y' ? 'y' : run.data[0] == 'L' ? 'M' : run.data[0];
     c = c == 'q' ? 'Q' : c;
     for (const struct letter *at = letters; at < letters + ARRAY_COUNT(letters); at++) {
-        if (at->letter != c || run.len < at->least || run.len > at->most)
+        if ((uint8_t)at->letter != c || run.len < at->least || run.len > at->most)
             continue;
         uint8_t width = c == 'Z' && run.len <= 3 ? 2 : (uint8_t)run.len;
         add(compiler, (struct pattern_part){ at->field, at->style, width, run });
@@ -222,7 +222,7 @@ static void add_conversion(struct compiler *compiler, struct bytes text)
 {
     uint8_t c = text.data[text.len - 1], flag = text.len == 3 ? text.data[1] : 0;
     const struct conversion *at = conversions, *end = conversions + ARRAY_COUNT(conversions);
-    while (at < end && at->letter != c)
+    while (at < end && (uint8_t)at->letter != c)
         at++;
     if (text.len == 2 && c == '%') {
         add_text(compiler, text.data, 1);

@@ -303,6 +303,14 @@ TEST(times, a_window_clause_waits_for_late_records_as_in_ksqldb)
     check_written(SQL_DIALECT_7 HOURS ") GROUP BY id", "{\"s\":3600000,\"n\":1}");
 }
 
+TEST(times, windows_refuse_what_they_would_ignore)
+{
+    check_written(HOURS ", ADVANCE BY 1 MINUTE) GROUP BY id", "only a HOPPING window");
+    check_written(HOURS ", TIME ZONE 'Asia/Kolkata') GROUP BY id", "only windows of whole days");
+    check_written(HOURS ", GRACE PERIOD -1 SECOND) GROUP BY id", "can't be negative");
+    check_written(HOURS ", GRACE PERIOD 1 MONTH) GROUP BY id", "no fixed length");
+}
+
 TEST(times, dialect_7_keeps_its_columns)
 {
     check_written(SQL_DIALECT_7 "CREATE STREAM o AS SELECT DATE '2026-01-31' AS d,"
