@@ -120,6 +120,7 @@ unit_tests = {
   'processors/sql/live/live': [processors_dep],
   'processors/sql/live/live_changes': [engine_dep],
   'processors/sql/rows/aggregates': [processors_dep],
+  'processors/sql/live/stages/stages': [processors_dep],
   'processors/sql/rows/format_records': [processors_dep],
   'processors/sql/rows/members': [processors_dep],
   'processors/sql/session/registered': [processors_dep],
@@ -241,6 +242,7 @@ unit_test_sources = {
   'jwt': files('broker/authentication/token_test.c'),
   'grammar': files('processors/sql/sql_test.c'),
   'live': files('processors/sql/sql_test.c'),
+  'stages': files('processors/sql/sql_test.c'),
   'numbers': files('processors/sql/sql_test.c'),
   'nested': files('processors/sql/sql_test.c'),
   'operators': files('processors/sql/sql_test.c'),
@@ -292,7 +294,7 @@ endforeach
 
 # Continuous queries, compared with SELECT; `build/tests/unit/test_live_fuzz FIRST-SEED COUNT [crashes]`.
 test_live_fuzz = executable('test_live_fuzz', 'processors/sql/live/test_live_fuzz.c',
-  'processors/sql/live/live_cases.c',
+  'processors/sql/live/live_cases.c', 'processors/sql/live/nested_cases.c',
   'processors/sql/live/live_engine.c', 'processors/sql/sql_test.c',
   dependencies: engine_dep, include_directories: root_include, build_by_default: false)
 test('live_fuzz', test_live_fuzz, suite: 'unit', timeout: 120)

@@ -31,6 +31,7 @@ ORDER = {
     "processors/sql": ["time", "language", "functions", "rows", "catalog", "live", "adhoc", "session"],
     "processors/isolation": [". statements"],
     "processors/sql/adhoc": [". operators"],
+    "processors/sql/live": [". stages"],
     "processors/engine": [". runner rescale"],
     "broker": ["include", "config", "request", "persistence", "authentication", "authorization", "quotas",
                "transactions", "groups", "records", "shares", "internal_topics", "topics", "sql", "tls", "network",

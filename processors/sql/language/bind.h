@@ -22,6 +22,7 @@ struct sql_names {
     const struct sql_relation *(*file)(const void *file_context, struct arena *arena,
         const struct sql_from *from, struct sql_error *error);
     const void *file_context;
+    bool continuous; /* the query is not a SELECT that ends */
 };
 
 /* The expressions whose functions have allocated memory. */

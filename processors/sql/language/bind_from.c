@@ -98,6 +98,19 @@ static struct sql_expr *bind_time(struct sql_binder *binder, struct sql_from *fr
     return time;
 }
 
+static void bind_times(struct sql_binder *binder, struct sql_query *query)
+{
+    for (; query && !query->has_times; query = query->other) {
+        query->has_times = true;
+        for (struct sql_from *from = query->from; from; from = from->next) {
+            bind_times(binder, from->query);
+            binder->query = binder->scope->query = query;
+            if (from->relation && from->relation->kind == RELATION_STREAM)
+                (void)bind_time(binder, from);
+        }
+    }
+}
+
 int sql_bind_times(struct arena *arena, struct sql_query *query, const struct sql_names *names,
     struct sql_prepared *prepared, struct sql_error *error)
 {
@@ -109,12 +122,7 @@ int sql_bind_times(struct arena *arena, struct sql_query *query, const struct sq
         .query = query,
         .scope = &scope };
     binder.dialect_7 = query->dialect_7;
-    for (struct sql_from *from = query->from; from && !*error->text; from = from->next) {
-        if (from->kind == FROM_QUERY && sql_bind_times(arena, from->query, names, prepared, error))
-            break;
-        if (from->relation && from->relation->kind == RELATION_STREAM)
-            (void)bind_time(&binder, from);
-    }
+    bind_times(&binder, query);
     return *error->text ? -EINVAL : 0;
 }
 
@@ -331,6 +339,15 @@ bool bind_count_relation(struct sql_binder *binder, struct sql_from *from)
     return !*binder->error->text;
 }
 
+static void bind_as_of(struct sql_binder *binder, struct sql_from *from)
+{
+    if (!binder->names->continuous)
+        bind_fail(binder, from->as_of->place,
+            "only a continuous query keeps the earlier rows of a table for FOR SYSTEM_TIME AS OF: "
+            "write CREATE STREAM name AS SELECT, or add EMIT CHANGES");
+    bind_expr(binder, from->as_of);
+}
+
 void bind_from(struct sql_binder *binder, struct sql_query *query)
 {
     struct bind_scope *scope = binder->scope;
@@ -356,6 +373,8 @@ void bind_from(struct sql_binder *binder, struct sql_query *query)
             bind_using(binder, from, first);
         if (from->before_ms >= 0)
             bind_within(binder, query, from);
+        if (from->as_of)
+            bind_as_of(binder, from);
         if (from->on)
             bind_condition(binder, from->on, "ON");
         binder->no_aggregates = false;

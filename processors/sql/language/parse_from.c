@@ -131,6 +131,15 @@ static void parse_alias(struct sql_parser *parser, struct sql_from *from)
         from->column_names = parse_names(parser, &from->column_name_count);
 }
 
+static void parse_as_of(struct sql_parser *parser, struct sql_from *from)
+{
+    if (!parse_sees_word(parser, 2, "as") || !parse_sees_word(parser, 3, "of") ||
+        !parse_words(parser, "for", "system_time"))
+        return;
+    parser->token += 2;
+    from->as_of = parse_expr(parser);
+}
+
 static void parse_unnest(struct sql_parser *parser, struct sql_from *from)
 {
     from->kind = FROM_UNNEST;
@@ -214,6 +223,7 @@ static struct sql_from *parse_relation(struct sql_parser *parser)
     if (table)
         parse_need_sign(parser, ")");
     from->place.end = parser->token > parser->tokens ? parser->token[-1].end : from->place.at;
+    parse_as_of(parser, from);
     parse_alias(parser, from);
     from->nested &= !from->alias.len; /* an alias hides the names of the relations inside */
     if (parse_sees_word(parser, 0, "window") && window_kind(parser->token + 1))

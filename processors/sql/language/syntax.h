@@ -201,6 +201,7 @@ struct sql_from {
     size_t using_count;
     int64_t before_ms, after_ms; /* WITHIN; -1: not given */
     int64_t within_grace_ms;
+    struct sql_expr *as_of; /* FOR SYSTEM_TIME AS OF; or NULL */
     struct sql_from *next;
 
     /* ---- set by bind.h ---- */
@@ -294,6 +295,7 @@ struct sql_query {
     /* Of a query in an expression: what it reads from the query that has this expression. */
     struct sql_expr **outer_values;
     size_t outer_value_count;
+    bool has_times;    /* sql_bind_times has seen it */
     bool correlated;   /* it uses columns of `parent` */
     bool needs_sqlite; /* it has subqueries, window functions or the like */
 };

@@ -3,6 +3,14 @@
 
 #include "processors/sql/language/parse.h"
 
+static bool has_over(const struct sql_expr *expr)
+{
+    bool found = expr->over;
+    for (size_t i = 0; i < expr->arg_count && !found; i++)
+        found = has_over(expr->args[i]);
+    return found;
+}
+
 /* Return whether each row of the query is computed from one row of its relations. */
 static bool is_simple(const struct sql_query *query)
 {
@@ -10,7 +18,7 @@ static bool is_simple(const struct sql_query *query)
                   !query->limit && !query->offset && !query->other && !query->with &&
                   !query->row_count && !query->partition_count && query->emit == EMIT_DEFAULT;
     for (size_t i = 0; i < query->item_count && simple; i++)
-        simple = !query->items[i].expr->over;
+        simple = !has_over(query->items[i].expr);
     return simple;
 }
 
@@ -20,6 +28,11 @@ static void replace_columns(
 {
     if (!expr)
         return;
+    if (expr->kind == EXPR_COLUMN && expr->from == from && expr->column >= inner->item_count) {
+        expr->from = inner->from; /* a column of the window: see move_window */
+        expr->column += inner->from->window_column - from->window_column;
+        return;
+    }
     if (expr->kind == EXPR_COLUMN && expr->from == from) {
         *expr = *inner->items[expr->column].expr;
         return;
@@ -52,7 +65,35 @@ static void replace_all(struct sql_query *query, const struct sql_query *inner)
     for (const struct sql_from *next = from->next; next; next = next->next) {
         replace_columns(next->on, from, inner);
         replace_columns(next->expr, from, inner);
+        replace_columns(next->as_of, from, inner);
     }
+}
+
+/* Return whether the window of a subquery can be that of the subquery's relation. */
+static bool can_move_window(const struct sql_query *inner)
+{
+    const struct sql_from *from = inner->from;
+    return from->relation && from->relation->kind == RELATION_STREAM && !from->next &&
+           !from->window.kind;
+}
+
+static void move_window(struct arena *arena, const struct sql_from *from, struct sql_query *inner)
+{
+    struct sql_from *to = inner->from;
+    size_t width = sql_from_width(to);
+    struct sql_column *columns = sql_new(arena, (width + WINDOW_COLUMNS) * sizeof(*columns));
+    bool *used = sql_new(arena, (width + WINDOW_COLUMNS + 1) * sizeof(*used));
+    memcpy(columns, to->columns, width * sizeof(*columns));
+    memcpy(used, to->used, width * sizeof(*used));
+    memcpy(columns + width, from->columns + from->window_column, WINDOW_COLUMNS * sizeof(*columns));
+    memcpy(used + width, from->used + from->window_column, WINDOW_COLUMNS * sizeof(*used));
+    to->columns = columns;
+    to->used = used;
+    to->window = from->window;
+    to->window_column = (uint32_t)width;
+    replace_columns(to->window.time, from, inner);
+    for (size_t i = 0; i < to->window.partition_count; i++)
+        replace_columns(to->window.partition[i], from, inner);
 }
 
 /* Combine two conditions with AND. */
@@ -83,8 +124,11 @@ void live_flatten(struct sql_script *script, struct sql_query *query, struct sql
     bool keeps_rows = true; /* no join adds NULL rows for the first relation */
     for (const struct sql_from *next = from->next; next; next = next->next)
         keeps_rows &= next->join != JOIN_RIGHT && next->join != JOIN_FULL;
-    if (!is_simple(inner) || !keeps_rows || from->window.kind || *error->text)
+    if (!is_simple(inner) || !keeps_rows || (from->window.kind && !can_move_window(inner)) ||
+        *error->text)
         return;
+    if (from->window.kind)
+        move_window(&script->arena, from, inner);
     replace_all(query, inner);
     struct sql_from *last = inner->from;
     while (last->next)

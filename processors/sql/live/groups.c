@@ -24,6 +24,18 @@ static void negate(const struct sql_aggregates *aggregates, uint8_t *accumulator
     }
 }
 
+void live_group_accumulate(struct live_task *task)
+{
+    const struct sql_aggregates *aggregates = &task->query->plan.aggregates;
+    live_acc_begin(task);
+    sql_accumulate(aggregates, &task->frame, task->record, &task->accumulator);
+    if (task->frame.failed)
+        return;
+    live_values_add(task);
+    if (task->removes)
+        negate(aggregates, task->accumulator.data + LIVE_ACC_HEAD);
+}
+
 int live_group_add(struct live_task *task)
 {
     const struct live_query *query = task->query;
@@ -34,10 +46,13 @@ int live_group_add(struct live_task *task)
     for (size_t i = 0; i < count; i++)
         keys[i] = sql_run(plan->query->groups[plan->key_groups[i]], &task->frame);
     task->key.len = 0;
-    live_acc_begin(task);
     sql_write_sortable(&task->key, keys, count);
-    if (!plan->counts_rows)
+    if (!plan->counts_rows && plan->window) {
+        live_acc_begin(task);
         sql_accumulate(&plan->aggregates, &task->frame, task->record, &task->accumulator);
+    } else if (!plan->counts_rows) {
+        live_group_accumulate(task);
+    }
     if (task->frame.failed)
         return live_misfit(task, task->frame.error);
     if (plan->counts_rows) {
@@ -45,10 +60,6 @@ int live_group_add(struct live_task *task)
             t, (uint16_t)query->group_store, live_buf(&task->key), task->removes ? -1 : 1);
         return MR_OK;
     }
-    if (!plan->window)
-        live_values_add(task);
-    if (task->removes)
-        negate(&plan->aggregates, task->accumulator.data + LIVE_ACC_HEAD);
     int r = mr_win_merge(
         t, (uint16_t)query->group_store, live_buf(&task->key), live_buf(&task->accumulator));
     if (plan->window && r != MR_ELATE) /* the engine must count late records */

@@ -33,8 +33,7 @@ static int join_elements(struct live_task *task, size_t part)
     return live_join(task, part + 1);
 }
 
-/* Write the key with which to look up a table's row. Returns false if a part of the key is NULL. */
-static bool write_lookup_key(struct live_task *task, const struct live_part *part)
+bool live_lookup_key(struct live_task *task, const struct live_part *part)
 {
     const struct sql_relation *relation = part->from->relation;
     struct sql_value values[SQL_KEY_COLUMNS_MAX];
@@ -62,7 +61,7 @@ static int join_table(struct live_task *task, size_t index)
     const struct live_part *part = &task->query->parts[index];
     struct sql_reader *reader = &task->readers[index];
     mr_buf value = { NULL, 0 };
-    if (write_lookup_key(task, part))
+    if (live_lookup_key(task, part))
         value = task->changing ? live_change_look_up(task, index)
                                : mr_get(task->task, (uint16_t)part->store, live_buf(&task->key));
     if (value.p) {

@@ -186,16 +186,11 @@ int live_join_streams(struct live_task *task, size_t part)
     return verdict;
 }
 
-int live_timer(mr_task *t, const mr_timer *timer)
+int live_join_lone(struct live_task *task, const mr_timer *timer)
 {
-    struct live_task *task = t->self;
+    mr_task *t = task->task;
     const struct live_query *query = task->query;
     size_t part = (size_t)timer->tag, other = part ? 0 : query->stream_part;
-    int checked = live_check_state(task, true);
-    if (checked != MR_OK)
-        return checked;
-    if (!query->stream_part)
-        return live_rank_clean(task, timer);
     sql_scratch_reset(&task->frame.scratch);
     mr_buf row = mr_get(t, (uint16_t)query->parts[part].store, timer->key);
     if (!row.p || row.p[0] == MATCHED)
@@ -205,8 +200,6 @@ int live_timer(mr_task *t, const mr_timer *timer)
     struct sql_reader *missing = &task->readers[other];
     for (size_t i = 0; i < missing->relation->column_count + PSEUDO_COUNT; i++)
         missing->values[i] = value_null();
-    task->current = NULL;
     task->row_ts = row_time(timer->key);
-    task->frame.now_ms = t->h->now_ms(t);
     return live_join(task, 1);
 }

@@ -6,15 +6,15 @@
 
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/words.h"
-#include "processors/sql/live/parts.h"
+#include "processors/sql/live/query.h"
 #include "processors/sql/live/rebuild.h"
 #include "processors/sql/live/shape.h"
+#include "processors/sql/live/stages/stages.h"
 #include "protocol/base/mem.h"
 
 enum {
     QUERIES_MAX = 64,
     STORES_MAX = 16, /* limit of stores per processor */
-    INPUTS_MAX = 12, /* each input can need a store, and the query needs four more */
 };
 
 struct sql_module {
@@ -61,42 +61,44 @@ static int add_store(struct maker *maker, uint16_t kind, const char *name, int64
     return (int)maker->store_count++;
 }
 
-/* Declare the input of a relation, and the store of a table or of a stream that is joined. */
+/* Make the next input, with the store of a table. */
+static mr_in_decl *new_input(struct maker *maker, const struct sql_relation *relation)
+{
+    mr_in_decl *input = sql_new(maker->arena, sizeof(*input));
+    char name[32]; /* the topic's name could collide with that of a store */
+    *input =
+        (mr_in_decl){ .size = sizeof(*input), .topic = text_of(maker->arena, relation->topic) };
+    if (relation->kind != RELATION_TABLE)
+        return input;
+    (void)snprintf(name, sizeof(name), "table-%zu", maker->input_count);
+    input->role = MR_IN_TABLE;
+    input->store =
+        (uint16_t)add_store(maker, MR_STORE_KV, text_of(maker->arena, bytes_text(name)), 0);
+    return input;
+}
+
+/* Declare the input of a relation, and the store of a stream that is joined. */
 static bool add_input(struct maker *maker, size_t index)
 {
     struct live_query *query = maker->query;
     struct live_part *part = &query->parts[index];
     const struct sql_from *from = part->from;
     const struct sql_relation *relation = from->relation;
-    mr_in_decl *input = sql_new(maker->arena, sizeof(*input));
-    bool table = relation->kind == RELATION_TABLE;
-    *input = (mr_in_decl){ .size = sizeof(*input),
-        .role = table ? MR_IN_TABLE : MR_IN_STREAM,
-        .topic = text_of(maker->arena, relation->topic) };
+    mr_in_decl *input = new_input(maker, relation);
     size_t same = 0;
     while (same < maker->input_count && strcmp(maker->inputs[same]->topic, input->topic) != 0)
         same++;
     bool joined = query->stream_part && (index == 0 || index == query->stream_part);
-    if (same < maker->input_count && !(joined && maker->inputs[same]->role == MR_IN_STREAM)) {
+    if (maker->input_count == LIVE_INPUTS_MAX) {
         sql_fail(maker->error, from->place.at, from->place.end,
-            "a continuous query can read a topic twice only to join two streams");
+            "a continuous query can read at most %d streams and tables", LIVE_INPUTS_MAX);
         return false;
     }
-    if (maker->input_count == INPUTS_MAX) {
-        sql_fail(maker->error, from->place.at, from->place.end,
-            "a continuous query can read at most %d streams and tables", INPUTS_MAX);
-        return false;
-    }
-    bool headers = from->used[sql_pseudo_column(relation, PSEUDO_HEADERS)];
-    for (size_t i = 0; i < relation->column_count; i++)
-        headers |= from->used[i] && relation->definitions[i].header.data;
-    input->flags = (part->event_time ? MR_IN_EVENT_TIME : 0) | (headers ? MR_IN_HEADERS : 0) |
+    input->flags = (part->event_time ? MR_IN_EVENT_TIME : 0) |
+                   (live_reads_headers(from) ? MR_IN_HEADERS : 0) |
                    (query->plan.retracts ? MR_IN_CHANGES : 0);
-    if (table) { /* the topic's name could collide with that of a store */
-        char name[32];
-        (void)snprintf(name, sizeof(name), "table-%zu", maker->input_count);
-        part->store = add_store(maker, MR_STORE_KV, text_of(maker->arena, bytes_text(name)), 0);
-        input->store = (uint16_t)part->store;
+    if (relation->kind == RELATION_TABLE) {
+        part->store = input->store;
         if (!query->plan.retracts) /* load the table before the first record is joined */
             input->flags |= MR_IN_FIRST;
     } else if (joined) {
@@ -185,33 +187,72 @@ static void add_output(struct maker *maker)
             relation, query->columns, query->column_count, statement->name_place, maker->error);
 }
 
-static enum sql_misfit on_error_of(const struct live_plan *plan)
+/* Declare the inputs and stores of a query without stages. Returns false after an error. */
+static bool add_parts(struct maker *maker)
 {
-    struct bytes own = sql_property(plan->statement, "on_error");
-    if (!own.data)
-        return plan->query->from->relation->on_error;
-    return word_equal(own, "drop")   ? MISFIT_DROP
-           : word_equal(own, "fail") ? MISFIT_FAIL
-                                     : MISFIT_DEAD;
+    struct live_query *query = maker->query;
+    for (size_t i = 0; i < query->part_count; i++) {
+        if (query->parts[i].from->relation && !add_input(maker, i))
+            return false;
+    }
+    if (query->stream_part || (query->plan.top.changes && query->plan.window))
+        maker->processor->timer = live_timer;
+    if (query->plan.sink != SINK_ROWS || query->stream_part || query->plan.retracts)
+        query->state_store = add_store(maker, MR_STORE_KV, "state", 0);
+    add_stores(maker);
+    return true;
+}
+
+/* Declare the inputs and stores of a query with stages. */
+static void add_stages(struct maker *maker)
+{
+    struct stage_plan *plan = maker->query->stages;
+    maker->query->state_store = add_store(maker, MR_STORE_KV, "state", 0);
+    CHECK(maker->query->state_store == STAGE_STORE);
+    if (plan->timer_count)
+        maker->processor->timer = live_timer;
+    for (size_t i = 0; i < plan->topic_count; i++) {
+        struct stage_topic *topic = &plan->topics[i];
+        mr_in_decl *input = new_input(maker, topic->from->relation);
+        input->flags = topic->flags;
+        topic->store = input->store;
+        maker->inputs[maker->input_count++] = input;
+        /* If the engine skipped a change of a table, the result would keep the old row. */
+        if (topic->flags & MR_IN_CHANGES)
+            maker->processor->flags &= ~(uint32_t)(MR_P_DEAD | MR_P_DROP);
+    }
+}
+
+/* Return the name of a query's processor: that of its output, with a number if an earlier query of
+ * the script writes it, too. */
+static const char *name_of(struct sql_script *script, size_t index)
+{
+    struct bytes name = script->queries[index]->name;
+    size_t number = 1, size = name.len + sizeof("-1000");
+    for (size_t i = 0; i < index; i++)
+        number += word_same(script->queries[i]->name, name);
+    if (number == 1 || script->queries[index]->kind != STATEMENT_INSERT)
+        return text_of(&script->arena, name);
+    char *text = sql_new(&script->arena, size);
+    (void)snprintf(text, size, "%.*s-%zu", (int)name.len, (const char *)name.data, number);
+    return text;
 }
 
 /* Declare the processor of a query. Returns NULL after an error. */
 static const mr_processor *make_processor(
-    struct sql_script *script, const struct sql_statement *statement, struct sql_error *error)
+    struct sql_script *script, size_t index, struct sql_error *error)
 {
+    const struct sql_statement *statement = script->queries[index];
+    const struct sql_relation *output = sql_script_find(script, statement->name);
     struct arena *arena = &script->arena;
-    struct maker maker = { .arena = arena, .error = error };
-    struct live_query *query = maker.query = sql_new(arena, sizeof(*query));
+    struct live_query *query =
+        live_query_make(arena, statement, output && output->declared ? output : NULL, error);
+    if (!query)
+        return NULL;
+    struct maker maker = { .arena = arena, .error = error, .query = query };
     mr_processor *processor = maker.processor = sql_new(arena, sizeof(*processor));
     maker.inputs = sql_new(arena, (LIVE_PARTS_MAX + 1) * sizeof(*maker.inputs));
     maker.stores = sql_new(arena, (STORES_MAX + 1) * sizeof(*maker.stores));
-    query->group_store = query->value_store = query->list_store = query->state_store = NO_STORE;
-    if (!live_plan_make(arena, statement, &query->plan, error) ||
-        !live_parts_make(arena, query, error))
-        return NULL;
-    query->on_error = on_error_of(&query->plan);
-    const struct sql_relation *output = sql_script_find(script, statement->name);
-    query->output = output && output->declared ? output : NULL;
     if (statement->kind == STATEMENT_INSERT && query->output && !query->plan.appends &&
         output->kind == RELATION_STREAM) {
         sql_fail(error, statement->name_place.at, statement->name_place.end,
@@ -225,7 +266,7 @@ static const mr_processor *make_processor(
         .flags = MR_P_ONE_TASK | (query->on_error == MISFIT_DEAD      ? MR_P_DEAD
                                      : query->on_error == MISFIT_DROP ? MR_P_DROP
                                                                       : 0),
-        .name = text_of(arena, statement->name),
+        .name = name_of(script, index),
         .version = "1",
         .help = "a continuous query",
         .inputs = (const mr_in_decl *const *)maker.inputs,
@@ -235,15 +276,10 @@ static const mr_processor *make_processor(
         .destroy = live_destroy,
         .batch = live_batch,
         .data = query };
-    for (size_t i = 0; i < query->part_count; i++) {
-        if (query->parts[i].from->relation && !add_input(&maker, i))
-            return NULL;
-    }
-    if (query->stream_part || (query->plan.top.changes && query->plan.window))
-        processor->timer = live_timer;
-    if (query->plan.sink != SINK_ROWS || query->stream_part || query->plan.retracts)
-        query->state_store = add_store(&maker, MR_STORE_KV, "state", 0);
-    add_stores(&maker);
+    if (query->stages)
+        add_stages(&maker);
+    else if (!add_parts(&maker))
+        return NULL;
     add_output(&maker);
     struct out shape = { 0 };
     live_shape_write(&shape, query);
@@ -260,7 +296,7 @@ static int make_module(struct sql_module *module, struct bytes text, struct sql_
         sql_fail(
             error, 0, 0, "the script must have 1 to %d queries: CREATE ... AS SELECT", QUERIES_MAX);
     for (size_t i = 0; i < module->script.query_count && !*error->text; i++) {
-        module->processors[i] = make_processor(&module->script, module->script.queries[i], error);
+        module->processors[i] = make_processor(&module->script, i, error);
         if (*error->text) { /* its position is relative to the query */
             error->at += module->script.places[i];
             error->end += module->script.places[i];

@@ -2,6 +2,8 @@
 #include "processors/sql/live/parts.h"
 
 #include "processors/sql/language/parse.h"
+#include "processors/sql/rows/writer.h"
+#include "protocol/base/numbers.h"
 
 static bool refuse(struct sql_error *error, struct sql_place place, const char *text)
 {
@@ -18,13 +20,12 @@ static bool uses(const struct sql_expr *expr, const struct sql_from *from)
     return found;
 }
 
-/* Collect the `column = value` conditions of ON. Returns whether ON has no other conditions. */
-static bool find_equal(struct arena *arena, struct live_part *part, struct sql_expr *on)
+bool live_find_equal(struct arena *arena, struct live_part *part, struct sql_expr *on)
 {
     const struct sql_from *from = part->from;
     if (on->kind == EXPR_CALL && bytes_equal_text(on->names[0], "and")) {
-        bool first = find_equal(arena, part, on->args[0]);
-        return find_equal(arena, part, on->args[1]) && first;
+        bool first = live_find_equal(arena, part, on->args[0]);
+        return live_find_equal(arena, part, on->args[1]) && first;
     }
     if (on->kind != EXPR_CALL || !bytes_equal_text(on->names[0], "="))
         return false;
@@ -49,16 +50,15 @@ static bool has_column(const struct live_part *part, size_t column)
     return false;
 }
 
-/* Check that ON gives the whole key of a table. */
-static bool check_table(const struct live_part *part, struct sql_error *error)
+bool live_check_lookup(const struct live_part *part, struct sql_error *error)
 {
     const struct sql_from *from = part->from;
     const struct sql_relation *relation = from->relation;
     bool complete = relation->key_count > 0;
     for (size_t i = 0; i < relation->column_count; i++)
         complete &= !relation->definitions[i].key || has_column(part, i);
-    if (from->join != JOIN_INNER && from->join != JOIN_LEFT)
-        return refuse(error, from->place, "a table can be joined by JOIN and LEFT JOIN");
+    if (from->join == JOIN_RIGHT || from->join == JOIN_FULL)
+        return refuse(error, from->place, "a stream can join a table by JOIN and LEFT JOIN");
     return complete ||
            refuse(error, from->on ? from->on->place : from->place,
                "ON must compare the whole PRIMARY KEY of the table, without conversion");
@@ -102,6 +102,9 @@ static bool check_stream(struct live_query *query, size_t index, struct sql_erro
                     "the second stream can be compared only with the first one");
         }
     }
+    /* The streams are joined before the relations between them. */
+    if (index > 1 && !query->plan.statement->dialect_7)
+        return refuse(error, from->place, "the second stream must follow the first one");
     if (query->plan.query->from->window.kind)
         return refuse(error, query->plan.query->from->window.place,
             "create a stream of the join first, then use windows over it");
@@ -110,6 +113,56 @@ static bool check_stream(struct live_query *query, size_t index, struct sql_erro
     query->after_ms = from->after_ms;
     query->join_grace_ms = from->within_grace_ms > 0 ? from->within_grace_ms : 0;
     return true;
+}
+
+/* Let a join of streams wait as long as their records may be late. */
+static void add_join_grace(struct live_query *query)
+{
+    struct bytes grace = sql_property(query->plan.statement, "grace");
+    int64_t grace_ms = 0;
+    if (grace.data)
+        (void)sql_interval_text(grace, &grace_ms);
+    query->join_grace_ms +=
+        grace_ms + int64_max(query->parts[0].from->relation->delay_ms,
+                       query->parts[query->stream_part].from->relation->delay_ms);
+}
+
+/* Return the first of two values that is not NULL. */
+static struct sql_value run_either(const struct sql_expr *expr, struct sql_frame *frame)
+{
+    struct sql_value value = sql_run(expr->args[0], frame);
+    return value.tag != VALUE_NULL ? value : sql_run(expr->args[1], frame);
+}
+
+/* Make the values that ON equates the key of the results of a join of streams. */
+static void use_join_key(struct arena *arena, struct live_query *query)
+{
+    const struct live_part *part = &query->parts[query->stream_part];
+    struct live_plan *plan = &query->plan;
+    bool outer = part->from->join == JOIN_RIGHT || part->from->join == JOIN_FULL;
+    for (size_t i = 0; i < part->equal_count && i < SQL_KEY_COLUMNS_MAX; i++) {
+        struct sql_expr *key = sql_new(arena, sizeof(*key)), *own = part->own[i];
+        size_t count = plan->key_count;
+        *key = (struct sql_expr){ .kind = EXPR_CALL, .type = own->type, .run = run_either };
+        /* Without a partner, an expression of the missing side need not be NULL. */
+        *SQL_APPEND(arena, key->args, key->arg_count) = outer ? own : part->others[i];
+        *SQL_APPEND(arena, key->args, key->arg_count) = part->others[i];
+        *SQL_APPEND(arena, plan->keys, plan->key_count) = key;
+        *SQL_APPEND(arena, plan->key_columns, count) = part->from->columns[own->column];
+    }
+}
+
+/* Return whether a relation before this one reads the same topic, other than to join streams. */
+static bool is_read_twice(const struct live_query *query, size_t index)
+{
+    const struct sql_relation *own = query->parts[index].from->relation;
+    for (size_t i = 0; i < index; i++) {
+        const struct sql_relation *other = query->parts[i].from->relation;
+        if (other && bytes_equal(other->topic, own->topic) &&
+            (other->kind != RELATION_STREAM || own->kind != RELATION_STREAM))
+            return true;
+    }
+    return false;
 }
 
 bool live_parts_make(struct arena *arena, struct live_query *query, struct sql_error *error)
@@ -129,11 +182,18 @@ bool live_parts_make(struct arena *arena, struct live_query *query, struct sql_e
                                          first->window.offset_ms || first->window.zone);
         if (from == first)
             continue;
-        if (from->on && !find_equal(arena, part, from->on))
+        if (is_read_twice(query, query->part_count - 1))
+            return refuse(error, from->place, "the topic is read twice");
+        if (from->on && !live_find_equal(arena, part, from->on))
             part->rest = from->on;
         if (!(stream ? check_stream(query, query->part_count - 1, error)
-                     : check_table(part, error)))
+                     : live_check_lookup(part, error)))
             return false;
+    }
+    if (query->stream_part && !query->plan.statement->dialect_7) {
+        add_join_grace(query);
+        if (query->plan.sink == SINK_ROWS && !query->plan.key_count)
+            use_join_key(arena, query);
     }
     struct live_part *second = &query->parts[query->stream_part];
     if (query->stream_part && second->from->join == JOIN_INNER && query->plan.query->where) {

@@ -30,7 +30,7 @@ static bool refuse(struct planner *planner, struct sql_place place, const char *
 /* Return the first part of an expression that only SQLite can compute, or NULL. */
 static const struct sql_expr *find_foreign(const struct sql_expr *expr)
 {
-    const struct sql_expr *found = expr->run ? NULL : expr;
+    const struct sql_expr *found = expr->run && !expr->over && !expr->query ? NULL : expr;
     for (size_t i = 0; i < expr->arg_count && !found; i++)
         found = find_foreign(expr->args[i]);
     return found;
@@ -65,7 +65,7 @@ static size_t rank_limit(const struct sql_expr *expr, const struct sql_from *fro
     int64_t limit = right->constant.i - bytes_equal_text(expr->names[0], "<");
     bool valid = bytes_equal_text(expr->names[0], "<=") || bytes_equal_text(expr->names[0], "<") ||
                  (bytes_equal_text(expr->names[0], "=") && limit == 1);
-    return valid && limit >= 1 && limit <= 100000 ? (size_t)limit : 0;
+    return valid && limit >= 1 && limit <= LIVE_RANK_MAX ? (size_t)limit : 0;
 }
 
 /* Read SELECT ... FROM (SELECT ..., ROW_NUMBER() ...) WHERE rn <= n. */
@@ -359,17 +359,23 @@ static bool plan_order(struct planner *planner)
 
 /* ---- the whole ------------------------------------------------------------------------------- */
 
-/* Check how the query uses a table, of which the engine keeps only the newest value per key. */
-static bool check_table(struct planner *planner, const struct sql_from *from)
+bool live_reads_headers(const struct sql_from *from)
 {
     const struct sql_relation *relation = from->relation;
-    static const enum sql_pseudo missing[] = { PSEUDO_TS, PSEUDO_OFFSET, PSEUDO_PARTITION,
-        PSEUDO_HEADERS };
-    bool uses = false;
+    bool headers = from->used[sql_pseudo_column(relation, PSEUDO_HEADERS)];
+    for (size_t i = 0; i < relation->column_count; i++)
+        headers |= from->used[i] && relation->definitions[i].header.data;
+    return headers;
+}
+
+bool live_check_table(const struct sql_from *from, struct sql_error *error)
+{
+    struct planner *planner = &(struct planner){ .error = error };
+    const struct sql_relation *relation = from->relation;
+    static const enum sql_pseudo missing[] = { PSEUDO_TS, PSEUDO_OFFSET, PSEUDO_PARTITION };
+    bool uses = live_reads_headers(from);
     for (size_t i = 0; i < ARRAY_COUNT(missing); i++)
         uses |= from->used[sql_pseudo_column(relation, missing[i])];
-    for (size_t i = 0; i < relation->column_count; i++)
-        uses |= from->used[i] && relation->definitions[i].header.data;
     if (from->window.kind)
         return refuse(planner, from->window.place, "windows are for streams; this is a table");
     return !uses || refuse(planner, from->place,
@@ -409,8 +415,14 @@ static bool check_relations(struct planner *planner)
             (from->kind != FROM_NAME || !from->relation || from->relation->kind == RELATION_LIST))
             return refuse(planner, from->place,
                 "a continuous query reads streams and tables; create one of this query first");
+        if (from->as_of)
+            return refuse(planner, from->place, "the engine has only the present rows of tables");
+        if (!check_exprs(planner, &from->on, 1, SIZE_MAX) ||
+            !check_exprs(planner, &from->expr, 1, SIZE_MAX))
+            return false;
         streams += from->relation && from->relation->kind == RELATION_STREAM;
-        if (from->relation && from->relation->kind == RELATION_TABLE && !check_table(planner, from))
+        if (from->relation && from->relation->kind == RELATION_TABLE &&
+            !live_check_table(from, planner->error))
             return false;
     }
     if (query->from->kind == FROM_UNNEST)
@@ -429,12 +441,88 @@ static bool check_clauses(struct planner *planner, const struct sql_query *query
             "a continuous query has no end, so it can't have ORDER BY and LIMIT; ROW_NUMBER() "
             "gives "
             "the first rows of each window");
-    if (query->other || query->with || query->row_count)
+    if (query->other || query->set_count || query->row_count)
         return refuse(planner, query->other ? query->other->place : query->place,
-            "a continuous query can't have UNION, WITH or VALUES; INSERT INTO adds a second query "
-            "to "
-            "a stream");
+            "UNION, VALUES and grouping sets need stages");
     return true;
+}
+
+/* Check the expressions that are not among the outputs. */
+static bool check_other_exprs(struct planner *planner)
+{
+    const struct sql_query *query = planner->plan->query, *outer = planner->plan->outer;
+    for (size_t i = 0; i < query->aggregate_count; i++) {
+        const struct sql_expr *aggregate = query->aggregates[i];
+        if (!check_exprs(planner, aggregate->args, aggregate->arg_count, SIZE_MAX) ||
+            !check_exprs(planner, &aggregate->filter, 1, SIZE_MAX))
+            return false;
+    }
+    return check_exprs(planner, &query->where, 1, SIZE_MAX) &&
+           check_exprs(planner, query->groups, query->group_count, SIZE_MAX) &&
+           check_exprs(planner, &query->having_output, 1, SIZE_MAX) &&
+           check_exprs(planner, query->partition, query->partition_count, SIZE_MAX) &&
+           (!outer || check_exprs(planner, outer->outputs, outer->item_count, SIZE_MAX));
+}
+
+/* Return whether one of the expressions uses the window, other than as a plain column. */
+static bool computes_with_window(
+    const struct live_plan *plan, struct sql_expr *const *exprs, size_t count)
+{
+    bool computes = false;
+    for (size_t i = 0; i < count && !computes; i++)
+        computes = !live_is_window_column(plan, exprs[i]) && uses_window(plan, exprs[i]);
+    return computes;
+}
+
+/* Return whether the query needs the window of a row before the window store reports it, or wants
+ * the first rows of all windows together. */
+static bool misuses_window(const struct live_plan *plan)
+{
+    const struct sql_query *query = plan->query;
+    const struct live_top *top = &plan->top;
+    bool misuses = plan->sink == SINK_ROWS, in_window = !top->limit;
+    for (const struct sql_from *from = query->from->next; from; from = from->next)
+        misuses |= (from->on && uses_window(plan, from->on)) ||
+                   (from->expr && uses_window(plan, from->expr));
+    for (size_t i = 0; i < query->aggregate_count; i++)
+        misuses |=
+            uses_window(plan, query->aggregates[i]) ||
+            (query->aggregates[i]->filter && uses_window(plan, query->aggregates[i]->filter));
+    for (size_t i = 0; i < top->partition_count; i++)
+        in_window |= live_is_window_column(plan, top->partition[i]);
+    if (plan->sink == SINK_TOP)
+        misuses |= plan->window->window.kind == WINDOW_SESSION ||
+                   computes_with_window(plan, query->outputs, query->item_count) ||
+                   computes_with_window(plan, top->partition, top->partition_count) ||
+                   computes_with_window(plan, top->order_values, top->order_count);
+    return misuses || !in_window;
+}
+
+/* Check that the plan leaves out nothing that the query says. */
+static bool check_complete(struct planner *planner)
+{
+    const struct live_plan *plan = planner->plan;
+    const struct sql_query *query = plan->query, *outer = plan->outer;
+    bool lacks = query->distinct || (query->partition_count && plan->sink != SINK_ROWS) ||
+                 (plan->emit == EMIT_EVERY &&
+                     (plan->sink == SINK_ROWS || (plan->sink == SINK_TOP && plan->retracts))) ||
+                 (outer && (outer->distinct || outer->partition_count || outer->from->window.kind ||
+                               query->emit != EMIT_DEFAULT));
+    for (const struct sql_from *from = query->from; from; from = from->next) {
+        bool always =
+            !from->on || (from->on->kind == EXPR_LITERAL && value_is_true(from->on->constant));
+        if (from->kind == FROM_UNNEST)
+            lacks |= !always || from->join == JOIN_RIGHT || from->join == JOIN_FULL;
+        lacks |= from->before_ms >= 0 && from->relation && from->relation->kind != RELATION_STREAM;
+    }
+    if (lacks)
+        return refuse(planner, query->place,
+            "with sessions or EMIT EVERY, a continuous query can't have DISTINCT, PARTITION BY, "
+            "or a condition for UNNEST");
+    return !plan->window || !misuses_window(plan) ||
+           refuse(planner, plan->window->window.place,
+               "with sessions or EMIT EVERY, the columns of the window are only for GROUP BY and "
+               "its result, and PARTITION BY of ROW_NUMBER must have one");
 }
 
 static bool check_kind(struct planner *planner)
@@ -476,15 +564,15 @@ bool live_plan_make(struct arena *arena, const struct sql_statement *statement,
     size_t rank = ret->top.limit ? ret->top.item : SIZE_MAX;
     if (!check_relations(&planner) ||
         !check_exprs(&planner, query->outputs, query->item_count, rank) ||
-        !check_exprs(&planner, &query->where, 1, SIZE_MAX) ||
-        !check_exprs(&planner, query->groups, query->group_count, SIZE_MAX) ||
-        !plan_window(&planner))
+        !check_other_exprs(&planner) || !plan_window(&planner))
         return false;
     ret->emit = ret->emit == EMIT_DEFAULT ? EMIT_CHANGES : ret->emit;
     ret->sink = query->grouped ? SINK_GROUPS : ret->top.limit ? SINK_TOP : SINK_ROWS;
     if (query->grouped && !plan_groups(&planner))
         return false;
     if (ret->top.limit && !plan_order(&planner))
+        return false;
+    if (!statement->dialect_7 && !check_complete(&planner))
         return false;
     plan_keys(&planner);
     return check_kind(&planner);

@@ -17,6 +17,8 @@
 #include "processors/sql/live/script.h"
 #include "processors/sql/rows/aggregate.h"
 
+enum { LIVE_RANK_MAX = 100000 }; /* the greatest n of ROW_NUMBER() ... <= n */
+
 enum live_sink { SINK_ROWS, SINK_GROUPS, SINK_TOP };
 
 struct live_top {
@@ -73,9 +75,15 @@ struct live_plan {
     bool key_selected; /* all parts of the key are output columns */
 };
 
-/* Plan a bound query. Returns false, with an error, if the engine can't run it. */
+/* Plan a bound query. Returns false, with an error, if it needs stages (see query.h). */
 bool live_plan_make(struct arena *arena, const struct sql_statement *statement,
     struct live_plan *ret, struct sql_error *error);
+
+/* Check how a query uses a table, of which the engine keeps only the newest value per key. Returns
+ * false after an error. */
+bool live_check_table(const struct sql_from *from, struct sql_error *error);
+/* Return whether a query uses the headers of a relation's records. */
+bool live_reads_headers(const struct sql_from *from);
 
 /* Return whether an expression is the start, end or time of the window. */
 bool live_is_window_column(const struct live_plan *plan, const struct sql_expr *expr);

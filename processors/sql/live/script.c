@@ -6,7 +6,7 @@
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/words.h"
 #include "processors/sql/live/flatten.h"
-#include "processors/sql/live/plan.h"
+#include "processors/sql/live/query.h"
 
 const struct sql_relation *sql_script_find(const struct sql_script *script, struct bytes name)
 {
@@ -63,7 +63,8 @@ static void add_output(
 static void add_statement(
     struct sql_script *script, struct sql_statement *statement, struct sql_error *error)
 {
-    const struct sql_names names = sql_script_names(script);
+    struct sql_names names = sql_script_names(script);
+    names.continuous = true;
     switch (statement->kind) {
     case STATEMENT_EMPTY: return;
     case STATEMENT_CREATE:
@@ -171,18 +172,17 @@ bool sql_output_write(
     if (!check_columns(statement, error))
         return false;
     arena_init(&arena, SQL_ARENA_MAX);
-    struct live_plan plan;
-    bool planned = live_plan_make(&arena, statement, &plan, error);
+    const struct live_query *live = live_query_make(&arena, statement, NULL, error);
     out_text(out, statement->dialect_7 ? SQL_DIALECT_7 " " : "");
     out_text(out, statement->table ? "CREATE TABLE " : "CREATE STREAM ");
     sql_name_write(out, statement->name);
     out_text(out, " (");
-    for (size_t i = 0; planned && i < query->column_count; i++) {
+    for (size_t i = 0; live && i < query->column_count; i++) {
         out_text(out, i ? ", " : "");
         sql_name_write(out, query->columns[i].name);
         out_text(out, " ");
         sql_type_write(out, query->columns[i].type);
-        if (plan.is_key[i] && plan.key_selected)
+        if (live->plan.is_key[i] && live->plan.key_selected)
             out_text(out, " PRIMARY KEY");
     }
     out_text(out, ") WITH (topic = ");
@@ -191,5 +191,5 @@ bool sql_output_write(
     sql_write_format(out, statement);
     out_text(out, ", key_in_value = 'true')");
     arena_done(&arena);
-    return planned;
+    return live;
 }

@@ -5,19 +5,18 @@
 
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/window.h"
+#include "processors/sql/live/stages/stages.h"
 
 /* The name of the last lines of a shape. */
 #define AGGREGATES "the aggregates"
 
 /* ---- expressions ----------------------------------------------------------------------------- */
 
-static void write_expr(struct out *out, const struct sql_expr *expr);
-
 static void write_exprs(struct out *out, struct sql_expr *const *exprs, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
         out_text(out, i ? ", " : "");
-        write_expr(out, exprs[i]);
+        live_shape_expr(out, exprs[i]);
     }
 }
 
@@ -30,7 +29,7 @@ static void write_column(struct out *out, const struct sql_expr *expr)
     if (relation && expr->column < relation->column_count &&
         relation->definitions[expr->column].expr) {
         out_text(out, " = ");
-        write_expr(out, relation->definitions[expr->column].expr);
+        live_shape_expr(out, relation->definitions[expr->column].expr);
     }
 }
 
@@ -45,8 +44,7 @@ static void write_constant(struct out *out, struct sql_value value)
     }
 }
 
-/* Write everything about an expression that determines its value. */
-static void write_expr(struct out *out, const struct sql_expr *expr)
+void live_shape_expr(struct out *out, const struct sql_expr *expr)
 {
     sql_type_write(out, expr->type);
     out_printf(out, ":%d:", (int)expr->kind);
@@ -70,7 +68,7 @@ static void write_expr(struct out *out, const struct sql_expr *expr)
     out_text(out, ")");
     if (expr->filter) {
         out_text(out, " FILTER ");
-        write_expr(out, expr->filter);
+        live_shape_expr(out, expr->filter);
     }
 }
 
@@ -87,9 +85,9 @@ static void write_relations(struct out *out, const struct live_query *query)
         if (from->relation)
             sql_literal_write(out, from->relation->topic);
         else
-            write_expr(out, from->expr);
+            live_shape_expr(out, from->expr);
         if (from->on && conditions)
-            write_expr(out, from->on);
+            live_shape_expr(out, from->on);
         /* The stored rows of a stream join contain the used columns, so these are in the shape. */
         for (size_t j = 0; from->relation && query->stream_part && j < sql_from_width(from); j++) {
             if (!from->used[j])
@@ -113,7 +111,7 @@ static void write_windows(struct out *out, const struct live_plan *plan)
         (long long)window->step_ms, (long long)window->offset_ms);
     if (window->zone)
         out_printf(out, "%s ", zone_name(window->zone));
-    write_expr(out, window->time);
+    live_shape_expr(out, window->time);
 }
 
 static void write_top(struct out *out, const struct live_plan *plan)
@@ -123,11 +121,11 @@ static void write_top(struct out *out, const struct live_plan *plan)
     write_exprs(out, top->partition, top->partition_count);
     for (size_t i = 0; i < top->order_count; i++) {
         out_printf(out, "%d%d ", top->order[i].descending, top->order[i].nulls_first);
-        write_expr(out, top->order[i].expr);
+        live_shape_expr(out, top->order[i].expr);
     }
     for (size_t i = 0; plan->sink == SINK_TOP && i < plan->query->item_count; i++) {
         if (i != top->item)
-            write_expr(out, plan->query->items[i].expr);
+            live_shape_expr(out, plan->query->items[i].expr);
     }
 }
 
@@ -139,6 +137,21 @@ static void write_key(struct out *out, const struct live_plan *plan)
         if (plan->key_count > 1 || plan->top.limit) /* the names are in the key */
             sql_name_write(out, plan->key_columns[i].name);
     }
+}
+
+/* Write the rest of the shape of a query with stages, from the content of the line FROM on. */
+static void write_stages(struct out *out, const struct live_query *query)
+{
+    const struct stage_plan *stages = query->stages;
+    for (size_t i = 0; i < stages->topic_count; i++) {
+        out_printf(out, "%u ", stages->topics[i].flags & ~(uint32_t)MR_IN_HEADERS);
+        sql_literal_write(out, stages->topics[i].from->relation->topic);
+    }
+    out_text(out, "\nthe steps that have state, or of those before them\t");
+    write_constant(out, value_text(stages->shape.data, stages->shape.len));
+    out_text(out, "\nthe key\t");
+    write_key(out, &query->plan);
+    out_text(out, "\n");
 }
 
 void live_shape_write(struct out *out, const struct live_query *query)
@@ -155,6 +168,10 @@ void live_shape_write(struct out *out, const struct live_query *query)
         out_printf(out, "%llx ", (unsigned long long)XXH3_64bits(value.data, value.len));
     }
     out_text(out, "\nFROM\t");
+    if (query->stages) {
+        write_stages(out, query);
+        return;
+    }
     write_relations(out, query);
     out_text(out, "\nthe window\t");
     write_windows(out, plan);
@@ -167,11 +184,11 @@ void live_shape_write(struct out *out, const struct live_query *query)
     write_key(out, plan);
     out_text(out, "\nWHERE\t");
     if (plan->retracts && plan->query->where)
-        write_expr(out, plan->query->where);
+        live_shape_expr(out, plan->query->where);
     out_printf(out, "\nHAVING\t%d\n", query->keeps_shown);
     for (size_t i = 0; i < plan->query->aggregate_count; i++) {
         out_text(out, AGGREGATES "\t");
-        write_expr(out, plan->query->aggregates[i]);
+        live_shape_expr(out, plan->query->aggregates[i]);
         if (plan->kept && (plan->kept[i].packed || plan->keep[i] == KEEP_LIST))
             out_text(out, " in entries"); /* dialect 7 stores the same call in another way */
         out_text(out, "\n");

@@ -14,6 +14,8 @@
 
 /* Append the shape of a query. */
 void live_shape_write(struct out *out, const struct live_query *query);
+/* Append everything about an expression that determines its value. */
+void live_shape_expr(struct out *out, const struct sql_expr *expr);
 /* Return whether a query with `shape` can reuse the state of a query with the shape `before`. If
  * not, sets *ret_part to the name of the first part that differs. */
 bool live_shape_continues(struct bytes shape, struct bytes before, struct bytes *ret_part);

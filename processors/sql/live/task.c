@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "processors/sql/live/shape.h"
+#include "processors/sql/live/stages/stages.h"
 #include "processors/sql/rows/writer.h"
 #include "protocol/base/mem.h"
 #include "protocol/formats/json/json.h"
@@ -44,7 +45,8 @@ int live_create(mr_task *t)
     task->task = t;
     task->groups = mem_zalloc(
         plan->query->group_count + plan->top.partition_count + 1, sizeof(struct sql_value));
-    task->aggregates = mem_zalloc(plan->query->aggregate_count + 2, sizeof(struct sql_value));
+    size_t aggregates = query->stages ? query->stages->aggregate_max : plan->query->aggregate_count;
+    task->aggregates = mem_zalloc(aggregates + 2, sizeof(struct sql_value));
     task->results = mem_zalloc(plan->query->item_count + 1, sizeof(struct sql_value));
     task->encoder = sql_encoder_create(
         query->output, plan->statement->query->columns, plan->statement->query->item_count);
@@ -65,6 +67,7 @@ int live_create(mr_task *t)
     }
     if (plan->outer)
         task->frame.rows[plan->outer->from->index] = task->results;
+    task->stages = query->stages ? stages_create(task) : NULL;
     t->self = task;
     char error[200] = "";
     int status = sql_encoder_open(task->encoder, error, sizeof(error));
@@ -78,6 +81,7 @@ void live_destroy(mr_task *t)
     struct live_task *task = t->self;
     for (size_t i = 0; i < task->query->part_count; i++)
         sql_reader_done(&task->readers[i]);
+    stages_destroy(task->stages);
     sql_encoder_destroy(task->encoder);
     sql_frame_done(&task->frame);
     mem_free(task->groups);
@@ -339,6 +343,8 @@ static int take_record(struct live_task *task, const mr_rec *r)
     int verdict = MR_OK;
     task->frame.now_ms = task->task->h->now_ms(task->task);
     task->current = r;
+    if (task->stages)
+        return stages_record(task->stages, &record);
     for (size_t part = 0; part < query->part_count && verdict == MR_OK; part++) {
         if (query->parts[part].input != r->input)
             continue;
@@ -364,4 +370,17 @@ int live_batch(mr_task *t, mr_batch *batch)
     task->current = NULL;
     task->checked &= verdict == MR_OK; /* the engine may undo what the check has written */
     return verdict;
+}
+
+int live_timer(mr_task *t, const mr_timer *timer)
+{
+    struct live_task *task = t->self;
+    int verdict = live_check_state(task, true);
+    if (verdict != MR_OK)
+        return verdict;
+    task->current = NULL;
+    task->frame.now_ms = t->h->now_ms(t);
+    if (task->stages)
+        return stages_timer(task->stages, timer);
+    return task->query->stream_part ? live_join_lone(task, timer) : live_rank_clean(task, timer);
 }

@@ -13,22 +13,24 @@
 #include "processors/sql/rows/reader.h"
 
 enum {
-    LIVE_PARTS_MAX = 16, /* relations of a continuous query */
+    LIVE_PARTS_MAX = 16,  /* relations of a continuous query */
+    LIVE_INPUTS_MAX = 12, /* each input can need a store, and the query needs four more */
     NO_STORE = -1,
     LIVE_ACC_HEAD = 8, /* the first bytes of an accumulator: see accumulator.c */
 };
 
 /* The rows of the store `state`. The first byte of their keys is their kind. */
 enum live_row {
-    ROW_SHAPE,    /* which query has written the state: see shape.c */
-    ROW_SHOWN,    /* hashes of emitted rows: see groups.c and top.c */
-    ROW_LIST,     /* lists of groups: see top.c */
-    ROW_VALUE,    /* see values.c */
-    ROW_SEEN,     /* see values.c */
-    ROW_DISTINCT, /* see values.c */
-    ROW_LOOKUP,   /* see changes.c */
-    ROW_RANKED,   /* see ranks.c */
-    ROW_SORT_KEY, /* see ranks.c */
+    ROW_SHAPE,      /* which query has written the state: see shape.c */
+    ROW_SHOWN,      /* hashes of emitted rows: see groups.c and top.c */
+    ROW_LIST,       /* lists of groups: see top.c */
+    ROW_VALUE,      /* see values.c */
+    ROW_SEEN,       /* see values.c */
+    ROW_DISTINCT,   /* see values.c */
+    ROW_LOOKUP,     /* see changes.c */
+    ROW_RANKED,     /* see ranks.c */
+    ROW_SORT_KEY,   /* see ranks.c */
+    ROW_STAGE = 64, /* see stages/state.c */
 };
 
 /* A relation of the query. */
@@ -50,6 +52,8 @@ struct live_part {
 /* A query as a processor. All of its tasks share this struct, which never changes. */
 struct live_query {
     struct live_plan plan;
+    /* If this is set, the query has no parts, and `plan` describes only its output. */
+    struct stage_plan *stages;
     struct live_part parts[LIVE_PARTS_MAX];
     size_t part_count;
     int group_store;  /* the groups, or the lists of ROW_NUMBER */
@@ -81,6 +85,7 @@ struct live_change {
 struct live_task {
     const struct live_query *query;
     mr_task *task;
+    struct stage_run *stages; /* or NULL */
     struct sql_frame frame;
     struct sql_reader readers[LIVE_PARTS_MAX]; /* one for each part that is a relation */
     struct sql_value unnested[LIVE_PARTS_MAX][2];
@@ -132,6 +137,9 @@ int live_misfit(struct live_task *task, const char *reason);
 int live_unread(struct live_task *task, const struct sql_reader *reader);
 /* Combine the current row with the relations from `part` on, and pass each result to live_sink. */
 int live_join(struct live_task *task, size_t part);
+/* Write the key with which to look up a table's row to task->key. Returns false if a part of the
+ * key is NULL. */
+bool live_lookup_key(struct live_task *task, const struct live_part *part);
 /* Return the timestamp for a row that the engine reports. This is the end of its window or, without
  * windows, the time of the newest record. INT64_MIN means the current time. */
 int64_t live_result_time(const struct live_task *task, const mr_window *window);
@@ -152,6 +160,9 @@ int live_group_shows(
     struct live_task *task, const mr_window *window, const mr_row *row, bool *ret_shows);
 /* Set the values of a group from a row of the window store. Returns false if the row is damaged. */
 bool live_read_group(struct live_task *task, const mr_window *window, const mr_row *row);
+/* Make task->accumulator for the frame's row, which is added to the group task->key or retracted.
+ * The frame fails if it can't be computed. Only for queries without windows. */
+void live_group_accumulate(struct live_task *task);
 /* Add the frame's row to its GROUP BY group. See groups.c. */
 int live_group_add(struct live_task *task);
 /* Store the values of the current row for the group task->key, and update the row's accumulator
@@ -197,6 +208,8 @@ int live_top_choose(struct live_task *task, const mr_window *window, mr_rows *ro
 /* Store the current record of the stream `part`, and join it with the stored records of the other
  * stream. */
 int live_join_streams(struct live_task *task, size_t part);
+/* Emit the record of a timer, if it has found no partner. */
+int live_join_lone(struct live_task *task, const mr_timer *timer);
 
 /* Return whether the last row of a window was taken. `count` is rows->n at the start of the
  * callback. The engine lowers rows->n if the write batch is full, and then calls again. */

@@ -156,6 +156,17 @@ static bool read_partition(struct live_task *task, const mr_window *window, mr_b
     return true;
 }
 
+/* Set the columns of the window in task->results. A stored row of a stream lacks them. */
+static void set_window_columns(struct live_task *task, const mr_window *window)
+{
+    const struct live_plan *plan = &task->query->plan;
+    for (size_t i = 0; plan->sink == SINK_TOP && i < plan->query->item_count; i++) {
+        const struct sql_expr *item = plan->query->outputs[i];
+        if (live_is_window_column(plan, item))
+            task->results[i] = value_int(live_window_time(plan, item, window->start, window->end));
+    }
+}
+
 int live_top_list(struct live_task *task, const mr_window *window, const mr_row *row)
 {
     const struct live_query *query = task->query;
@@ -182,6 +193,7 @@ int live_top_list(struct live_task *task, const mr_window *window, const mr_row 
         if (at < shown.len && le_get64(shown.data + at) == hash)
             continue;
         valid = read_row(task, entry);
+        set_window_columns(task, window);
         verdict = valid ? live_write(task, rank, false, ts) : MR_OK;
     }
     for (size_t at = hashes.len; valid && verdict == MR_OK && at < shown.len; at += 8)

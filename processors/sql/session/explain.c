@@ -8,7 +8,8 @@
 
 #include "processors/sql/adhoc/operators/plan.h"
 #include "processors/sql/language/parse.h"
-#include "processors/sql/live/parts.h"
+#include "processors/sql/live/query.h"
+#include "processors/sql/live/stages/stages.h"
 #include "processors/sql/session/replace.h"
 #include "protocol/base/mem.h"
 #include "protocol/formats/json/json.h"
@@ -156,24 +157,24 @@ static int explain_script(struct bytes text, struct out *rows, struct sql_error 
     struct sql_script script;
     struct live_query *query = NULL;
     if (sql_script_read(&script, text, error) == 0 && script.query_count) {
-        query = sql_new(&script.arena, sizeof(*query));
         const struct sql_statement *last = script.queries[script.query_count - 1];
-        if (!live_plan_make(&script.arena, last, &query->plan, error) ||
-            !live_parts_make(&script.arena, query, error))
-            query = NULL;
+        query = live_query_make(&script.arena, last, NULL, error);
     }
     if (query) {
         const struct live_plan *plan = &query->plan;
         struct out keys = { 0 };
         for (size_t i = 0; i < query->part_count; i++)
             explain_part(rows, query, i);
-        if (plan->query->where)
+        for (size_t i = 0; query->stages && i < query->stages->count; i++)
+            sql_explain_step(rows, "%zu. %s", i + 1, stages_explain(query->stages, i));
+        if (!query->stages && plan->query->where)
             sql_explain_step(rows, "continue if WHERE is true");
-        explain_window(rows, plan);
+        if (!query->stages)
+            explain_window(rows, plan);
         add_names(&keys, plan->key_columns, plan->key_count);
         sql_explain_step(rows, "write the result %s%s%.*s",
-            plan->sink == SINK_ROWS    ? "with each commit"
-            : plan->emit == EMIT_FINAL ? "when its window is complete"
+            plan->sink == SINK_ROWS || query->stages ? "with each commit"
+            : plan->emit == EMIT_FINAL               ? "when its window is complete"
             : plan->emit == EMIT_EVERY ? "in the interval of EMIT EVERY, if it has changed"
                                        : "with each commit, if it has changed",
             keys.len ? "; the key of its record has: " : "", (int)keys.len,
@@ -206,9 +207,8 @@ void sql_explain_query(struct out *rows, const struct sql_catalog *catalog,
     const struct sql_statement *statement, struct bytes text, struct sql_error *error)
 {
     struct out whole = { 0 };
-    if (statement->kind == STATEMENT_SELECT)
-        out_printf(&whole, "CREATE %s result AS ",
-            statement->query->grouped || statement->query->group_count ? "TABLE" : "STREAM");
+    if (statement->kind == STATEMENT_SELECT) /* its result can be a stream or a table */
+        out_text(&whole, "INSERT INTO \"the result\" ");
     out_bytes(&whole, text.data, text.len);
     if (sql_catalog_check(
             catalog, statement, bytes_of(whole.data, whole.len), explain_script, rows, error) &&

@@ -10,6 +10,8 @@
 
 #include <stdio.h>
 
+#include "tests/unit/processors/sql/live/nested_cases.h"
+
 enum {
     START_MS = 1000000000, /* the first record of the streams */
     RECORDS_MAX = 40,
@@ -41,6 +43,7 @@ const char *const live_form_names[LIVE_FORMS] = {
     [LIVE_RESULT_ROWS] = "rows of results",
     [LIVE_RESULT_GROUPS] = "groups of results",
     [LIVE_TOP_CHANGES] = "first rows that change",
+    [LIVE_NESTED] = "queries over subqueries",
 };
 
 static const char *const texts[] = { "x", "y", "z", "Zz", "" };
@@ -586,6 +589,11 @@ static void make_stream_join(struct maker *maker)
     out_done(&from);
 }
 
+static void make_nested(struct maker *maker)
+{
+    nested_case_make(maker->made, &maker->random);
+}
+
 void live_case_make(struct live_case *ret, uint64_t seed)
 {
     static void (*const make[LIVE_FORMS])(struct maker *) = {
@@ -601,6 +609,7 @@ void live_case_make(struct live_case *ret, uint64_t seed)
         [LIVE_RESULT_ROWS] = make_rows,
         [LIVE_RESULT_GROUPS] = make_groups,
         [LIVE_TOP_CHANGES] = make_top_changes,
+        [LIVE_NESTED] = make_nested,
     };
     struct maker maker = { .random = random_seeded(seed), .made = ret, .text = &ret->select };
     *ret = (struct live_case){ .emit = "" };
@@ -608,7 +617,7 @@ void live_case_make(struct live_case *ret, uint64_t seed)
     fill_stream(&maker, "s");
     fill_stream(&maker, "r");
     fill_tables(&maker);
-    ret->form = (enum live_form)below(&maker, LIVE_FORMS);
+    ret->form = chance(&maker, 30) ? LIVE_NESTED : (enum live_form)below(&maker, LIVE_NESTED);
     maker.no_errors = ret->form == LIVE_SESSIONS || ret->form == LIVE_TOP_ROWS ||
                       ret->form == LIVE_TOP_GROUPS || ret->form == LIVE_TOP_CHANGES ||
                       ret->form == LIVE_STREAM_JOIN;

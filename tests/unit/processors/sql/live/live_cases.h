@@ -18,6 +18,7 @@ enum live_form {
     LIVE_RESULT_ROWS,   /* rows of the result of another query */
     LIVE_RESULT_GROUPS, /* GROUP BY over such a result */
     LIVE_TOP_CHANGES,   /* ROW_NUMBER() over rows that change */
+    LIVE_NESTED,        /* queries over subqueries: nested_cases.h */
     LIVE_FORMS
 };
 

@@ -189,10 +189,10 @@ TEST(live, joins)
             "out k3 {\"id\":3,\"name\":\"Anna\"}\n" },
         { "CREATE STREAM out AS SELECT p.id, l.who FROM posts p JOIN likes l WITHIN INTERVAL '10' "
           "SECOND ON l.post = p.id",
-            FORM_TABLE, "out NULL {\"id\":1,\"who\":\"bob\"}\n" },
+            FORM_TABLE, "out 1 {\"id\":1,\"who\":\"bob\"}\n" },
         { "CREATE STREAM out AS SELECT a.who, b.who AS other FROM likes a JOIN others b WITHIN 1 "
           "MINUTE ON b.post <> a.post AND LENGTH(a.who) = b.post WHERE a.post = 1",
-            FORM_RECORDS, "out NULL {\"who\":\"bob\",\"other\":\"eve\"}\n" },
+            FORM_RECORDS, "out 3 {\"who\":\"bob\",\"other\":\"eve\"}\n" },
         { "CREATE STREAM out AS SELECT p.id, l.who FROM posts p LEFT JOIN likes l WITHIN INTERVAL "
           "'10' SECOND ON l.post = p.id PARTITION BY p.id",
             FORM_TABLE,

@@ -50,9 +50,10 @@ static char *run_live(struct live_case *made, uint64_t seed, bool crashes, char 
     struct out declaration = { 0 };
     struct sql_error error = { 0 };
     bool two = *made->inner.data;
-    char *script = mem_printf("%s%s%s%sCREATE %s o WITH (grace = '4 seconds') AS %s%s",
-        live_declarations, two ? "CREATE TABLE w AS " : "", (char *)made->inner.data,
-        two ? ";\n" : "", made->table ? "TABLE" : "STREAM", (char *)made->select.data, made->emit);
+    char *script = mem_printf(
+        "%s%s%s%sCREATE %s o WITH (grace = '4 seconds', memory = '64m') AS %s%s", live_declarations,
+        two ? "CREATE TABLE w AS " : "", (char *)made->inner.data, two ? ";\n" : "",
+        made->table ? "TABLE" : "STREAM", (char *)made->select.data, made->emit);
     *ret_script = script;
     if (sql_module_check(bytes_text(script), &declaration, &error))
         return mem_printf("error: %s", error.text);
@@ -81,7 +82,7 @@ static bool run_seed(uint64_t seed, bool crashes, uint64_t *counts)
     struct live_case made;
     char *script;
     live_case_make(&made, seed);
-    if (crashes &&
+    if (crashes && made.form != LIVE_NESTED &&
         (strstr(made.emit, "FINAL") || *made.inner.data || made.form == LIVE_STREAM_JOIN)) {
         live_case_done(&made); /* the run has no end, which would close the last windows */
         return true;
@@ -91,6 +92,12 @@ static bool run_seed(uint64_t seed, bool crashes, uint64_t *counts)
         (char *)made.inner.data, two ? ") " : "", (char *)made.select.data);
     char *expected = sort_rows(sql_test_select(&made.topics, select, ENGINE_ANY, 0));
     char *rows = sort_rows(run_live(&made, seed, crashes, &script));
+    if (made.form == LIVE_NESTED && strstr(rows, "write CREATE TABLE")) {
+        mem_free(rows);
+        mem_free(script);
+        made.table = true;
+        rows = sort_rows(run_live(&made, seed, crashes, &script));
+    }
     /* Without groups, the row of aggregates over nothing is there only in the SELECT. */
     bool same = strcmp(expected, rows) == 0 || (made.global && !*rows && is_over_nothing(expected));
     if (!same || strncmp(rows, "error: ", 7) == 0) {
