@@ -7,8 +7,6 @@
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/words.h"
 
-enum { FIELDS_MAX = 1000 };
-
 /* ---- parts ----------------------------------------------------------------------------------- */
 
 /* Evaluate a[i], m['key'] or s.field. */
@@ -60,8 +58,8 @@ static void bind_struct(struct sql_binder *binder, struct sql_expr *expr)
     size_t width = expr->function->variant == NAMED ? 2 : 1, count = expr->arg_count / width;
     if (expr->arg_count % width)
         bind_fail(binder, expr->place, "each field needs a name and a value");
-    if (count > FIELDS_MAX)
-        bind_fail(binder, expr->place, "a STRUCT can have at most %d fields here", FIELDS_MAX);
+    if (count > SQL_FIELDS_MAX)
+        bind_fail(binder, expr->place, "a STRUCT can have at most %d fields", SQL_FIELDS_MAX);
     struct sql_field *fields = sql_new(binder->arena, count * sizeof(*fields));
     for (size_t i = 0; i < count && !*binder->error->text; i++) {
         const struct sql_expr *value = expr->args[width * i + width - 1];

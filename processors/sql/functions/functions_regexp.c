@@ -163,7 +163,7 @@ static struct sql_value regexp_split(const struct sql_expr *expr, struct sql_fra
 static void add_replacement(struct out *to, const struct matches *matches, struct sql_value by)
 {
     for (size_t i = 0; i < by.n && to->len <= SQL_TEXT_VALUE_MAX; i++) {
-        int c = by.p[i], next = i + 1 < by.n ? by.p[i + 1] : 0;
+        int c = (uint8_t)by.p[i], next = i + 1 < by.n ? (uint8_t)by.p[i + 1] : 0;
         if ((c == '$' || c == '\\') && next >= '0' && next <= '9') {
             struct sql_value group = group_text(matches, next - '0');
             out_bytes(to, group.p, group.n);

@@ -51,9 +51,10 @@ bool bind_common_nested(
         return false;
     if (is_struct && is_unnamed(a.nested) && !is_unnamed(b.nested))
         return bind_common_nested(binder, b, a, ret);
+    bool by_name = is_struct && sql_shared_fields(b.nested, a.nested);
     struct sql_field *fields = sql_new(binder->arena, a.nested->count * sizeof(*fields));
     for (size_t i = 0; i < a.nested->count; i++) {
-        size_t other = is_struct ? sql_source_field(b.nested, a.nested, i) : 0;
+        size_t other = sql_source_field(b.nested, a.nested, i, by_name);
         struct sql_expr common = { .kind = EXPR_COLUMN, .type = sql_part_type(a, i) };
         const struct sql_expr next = { .kind = EXPR_COLUMN, .type = sql_part_type(b, other) };
         if (!bind_widen(binder, &common, &next))

@@ -233,9 +233,14 @@ static struct sql_type result_type(
 static void convert_args(struct sql_binder *binder, struct sql_expr *expr, const char *signature)
 {
     struct sql_type common;
-    if (strcmp(signature, "**>b") == 0 && bind_exact_comparison(binder, expr->args, 2))
+    bool compares = strcmp(signature, "**>b") == 0;
+    if (compares && bind_exact_comparison(binder, expr->args, 2))
         return;
     (void)common_type(binder, expr, signature, &common);
+    for (size_t i = 0; compares && i < 2 && !binder->dialect_7; i++) {
+        if (common.kind == SQL_VARCHAR && sql_is_nested(expr->args[i]->type))
+            common = expr->args[i]->type; /* read the text, to compare contents */
+    }
     for (size_t i = 0; i < expr->arg_count; i++) {
         char letter = arg_letter(signature, i);
         struct sql_type type = letter == '*' ? common : sql_type_of(letter_kind(letter));

@@ -16,7 +16,10 @@
 
 struct json_string;
 
-enum { SQL_PARTS_MAX = 4000000 };  /* elements of an ARRAY, or entries of a MAP */
+enum {
+    SQL_PARTS_MAX = 4000000, /* elements of an ARRAY, or entries of a MAP */
+    SQL_FIELDS_MAX = 10000,  /* of a STRUCT */
+};
 #define SQL_UNNAMED_FIELD "col%zu" /* the name of a field of ROW(...), by its position */
 
 /* Return the type of the elements of an ARRAY, or of the values of a MAP. */
@@ -102,8 +105,9 @@ size_t sql_field_index(const struct sql_nested *nested, struct bytes name, size_
 /* Return how many fields of the STRUCT `to` have a field of their name in `from`. */
 size_t sql_shared_fields(const struct sql_nested *from, const struct sql_nested *to);
 /* Return the index of the field in `from` that a conversion takes for a field of `to`, or
- * from->count. Fields correspond by name, or by position if the two have no name in common. */
-size_t sql_source_field(const struct sql_nested *from, const struct sql_nested *to, size_t index);
+ * from->count. It goes `by_name` if the two have a name in common, otherwise by position. */
+size_t sql_source_field(
+    const struct sql_nested *from, const struct sql_nested *to, size_t index, bool by_name);
 /* These are sql_can_convert and sql_convert between two nested types. */
 bool sql_nested_converts(struct sql_type from, struct sql_type to);
 struct sql_value sql_nested_convert(

@@ -13,10 +13,10 @@ size_t sql_shared_fields(const struct sql_nested *from, const struct sql_nested 
     return count;
 }
 
-size_t sql_source_field(const struct sql_nested *from, const struct sql_nested *to, size_t index)
+size_t sql_source_field(
+    const struct sql_nested *from, const struct sql_nested *to, size_t index, bool by_name)
 {
-    size_t found = sql_field_index(from, to->fields[index].name, index);
-    return found < from->count || sql_shared_fields(from, to) ? found : index;
+    return by_name ? sql_field_index(from, to->fields[index].name, index) : index;
 }
 
 bool sql_nested_converts(struct sql_type from, struct sql_type to)
@@ -31,7 +31,7 @@ bool sql_nested_converts(struct sql_type from, struct sql_type to)
     if (shared ? shared < a->count && shared < b->count : a->count != b->count)
         return false;
     for (size_t i = 0; i < b->count; i++) {
-        size_t source = sql_source_field(a, b, i);
+        size_t source = sql_source_field(a, b, i, shared);
         if (source < a->count && !sql_can_convert(a->fields[source].type, b->fields[i].type))
             return false;
     }
@@ -48,8 +48,9 @@ struct sql_value sql_nested_convert(
         return value_null();
     converted = to.kind == SQL_STRUCT ? sql_build(&frame->scratch, to) : old;
     converted.type = to;
+    bool by_name = to.kind == SQL_STRUCT && sql_shared_fields(from.nested, to.nested);
     for (size_t i = 0; i < converted.count && !frame->failed; i++) {
-        size_t source = to.kind == SQL_STRUCT ? sql_source_field(from.nested, to.nested, i) : i;
+        size_t source = sql_source_field(from.nested, to.nested, i, by_name);
         if (source < old.count)
             converted.parts[i].value = sql_convert(
                 frame, old.parts[source].value, sql_part_type(from, source), sql_part_type(to, i));

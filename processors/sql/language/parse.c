@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "processors/sql/language/nested.h"
 #include "processors/sql/language/parse_time.h"
 #include "processors/sql/language/words.h"
 #include "protocol/text/c_locale.h"
@@ -259,6 +260,12 @@ static struct sql_type parse_nested(struct sql_parser *parser, enum sql_kind kin
         struct sql_field field = { 0 };
         if (kind == SQL_STRUCT)
             field.name = parse_name(parser, "the name of a field");
+        for (size_t i = 0; kind == SQL_STRUCT && i < count && !parser->dialect_7; i++) {
+            if (bytes_equal(fields[i].name, field.name))
+                parse_fail(parser, "the STRUCT has two fields named %.*s", BYTES_ARG(field.name));
+        }
+        if (count == SQL_FIELDS_MAX && !parser->dialect_7)
+            parse_fail(parser, "a STRUCT can have at most %d fields", SQL_FIELDS_MAX);
         field.type = parse_type(parser);
         if (kind == SQL_MAP && count == 0 && field.type.kind != SQL_VARCHAR)
             parse_fail(parser, "the keys of a MAP are VARCHAR");

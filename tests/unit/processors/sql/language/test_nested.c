@@ -107,6 +107,8 @@ TEST(nested, conversions_convert_each_part)
                  "CASE WHEN TRUE THEN [{a: 1}] ELSE [{a: 0.5}] END",
         "true|true|true|[{\"a\":1.0}]\n");
     check_select("SELECT CAST({a: 1, b: 2} AS STRUCT<a INT, c INT>)", "error: can't convert");
+    check("(v VARCHAR)", "{\"v\":\"[ 10 ]\"}", "SELECT v = [10], [9] < v FROM t", "true|true\n");
+    check_select("SELECT CAST(NULL AS STRUCT<a INT, a INT>)", "error: two fields named a");
     check_select("SELECT {a: 1} = {b: 1}", "error: can't combine");
     check_select("SELECT [1] = [TRUE]", "error: can't combine");
 }
