@@ -62,6 +62,7 @@ client_tests = {
   'processors/process_secrets': 300,
   'processors/process_test': 300,
   'processors/sql': 300,
+  'processors/sql_duckdb_functions': 300,
   'processors/sql_registry': 300,
   'processors/sql_workers': 300,
   'security/access': 300,

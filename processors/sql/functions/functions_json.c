@@ -1,7 +1,9 @@
 /* functions_json.c - functions of JSON texts. A text that is not JSON has no parts, so they return
  * NULL for it. See functions.h. */
 #include "processors/sql/functions/characters.h"
+#include "processors/sql/language/bind_scope.h"
 #include "processors/sql/language/nested.h"
+#include "processors/sql/language/words.h"
 #include "protocol/formats/json/json.h"
 #include "protocol/text/c_locale.h"
 
@@ -152,6 +154,17 @@ static struct sql_value arrow(const struct sql_expr *expr, struct sql_frame *fra
     return result_of(frame, found, AS_TEXT);
 }
 
+/* Refuse json ->> name if a column has this name, because either could be meant. */
+static void bind_arrow(struct sql_binder *binder, struct sql_expr *expr)
+{
+    const struct sql_expr *key = expr->args[1];
+    if (key->kind == EXPR_LITERAL && key->name_count && !binder->dialect_7 && binder->scope &&
+        bind_has_column(binder, key->names[0]))
+        bind_fail(binder, key->place,
+            "write '%.*s' for the member of this name, or (%.*s) for the column",
+            BYTES_ARG(key->names[0]), BYTES_ARG(key->names[0]));
+}
+
 static struct sql_value extract(const struct sql_expr *expr, struct sql_frame *frame)
 {
     return result_of(frame, selected(expr, frame), expr->function->variant);
@@ -204,9 +217,9 @@ static struct sql_value to_json(const struct sql_expr *expr, struct sql_frame *f
 }
 
 const struct sql_function sql_json_functions[] = {
-    { "->", "vv>v", arrow, .variant = AS_JSON },
+    { "->", "vv>v", arrow, .variant = AS_JSON, .bind = bind_arrow },
     { "->", "vi>v", arrow, .variant = AS_JSON },
-    { "->>", "vv>v", arrow, .variant = AS_TEXT },
+    { "->>", "vv>v", arrow, .variant = AS_TEXT, .bind = bind_arrow },
     { "->>", "vi>v", arrow, .variant = AS_TEXT },
     { "json_extract", "vv>v", extract, "JSON_EXTRACT(json, path): the JSON text at a path",
         check_path, .variant = AS_JSON },

@@ -231,6 +231,8 @@ static struct sql_expr *parse_postfix(struct sql_parser *parser)
                 uint32_t at = parser->token++->at;
                 expr = new_call(parser, name, expr,
                     literal(parser, at, SQL_VARCHAR, value_text(field.data, field.len)));
+                /* The name shows the binder that the literal was written without quotes. */
+                *SQL_APPEND(parser->arena, expr->args[1]->names, expr->args[1]->name_count) = field;
             } else {
                 expr = new_call(parser, name, expr, parse_primary(parser));
             }

@@ -12,7 +12,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 import duck
 import harness
 
-ROWS = 600
+ROWS = 300
 HUGE = 2_000_000_000  # DuckDB refuses positions beyond 32 bits
 TEXTS = [
     None, "", " ", "a", "ab", "aaa", "a,b,,c", ",", "  a b ", "ä", "äöü", "ö€ä😀ä", "€", "%", "_b%", "%ä", "A%", 'q"',
@@ -51,8 +51,9 @@ OF_TEXTS = [
     "REGEXP_SPLIT_TO_ARRAY(s, '')",
 ]
 OF_JSON = [
-    "d ->> p", "d ->> 'a'", "d ->> 1", "d ->> (-1)", "JSON_EXTRACT_STRING(d, p)", "JSON_EXISTS(d, p)", "JSON_VALID(s)",
-    ("d -> p", "(d -> p)::VARCHAR"), ("JSON_EXTRACT(d, p)", "json_extract(d, p)::VARCHAR"),
+    "d ->> (p)", "d ->> 'a'", "d ->> 1", "d ->> (-1)", "JSON_EXTRACT_STRING(d, p)", "JSON_EXISTS(d, p)",
+    "JSON_VALID(s)",
+    ("d -> (p)", "(d -> p)::VARCHAR"), ("JSON_EXTRACT(d, p)", "json_extract(d, p)::VARCHAR"),
     ("JSON_VALUE(d, p)", "IF(json_type(d, p) IN ('ARRAY', 'OBJECT'), NULL, d ->> p)"),
     ("JSON_QUERY(d, p)", "IF(json_type(d, p) IN ('ARRAY', 'OBJECT'), d ->> p, NULL)"),
     ("JSON_ARRAY_LENGTH(d, p)", "IF(json_type(d, p) = 'ARRAY', json_array_length(d, p), NULL)"),

@@ -87,6 +87,8 @@ TEST(texts, json_arrays_and_maps)
             "1|1|NULL|3|[\"1\",\"\\\"a\\\"\"]" },
         { "JSON_VALUE('{\"a\":\"5\"}', 'lax $.a' RETURNING BIGINT) + 1", "6" },
         { "('{\"\\u0061' || REPEAT('b', 600) || '\":1}')->>('a' || REPEAT('b', 600))", "1" },
+        { "j->>a, j->>(k) FROM (SELECT '{\"a\":1,\"b\":2}' AS j, 'b' AS k)", "1|2" },
+        { "'{}'->>k FROM (SELECT 'b' AS k)", "error: write 'k' for the member" },
         { "JSON_VALUE('[]', '$[*]')", "error: no wildcards" },
         { "SEQUENCE(3, 1), SLICE([1, 2, 3], 2, 2), ARRAY_JOIN([1, NULL]), "
           "ARRAY_JOIN([1, NULL], '-', '?'), ARRAY_PREPEND([1], 0.5), CONCAT_WS('-', [1, 2], 3)",
