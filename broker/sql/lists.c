@@ -91,6 +91,8 @@ static bool put_query(void *context, const struct processors_info *info)
     out_printf(row->out, info->lag < 0 ? "null" : "%" PRId64, info->lag);
     put_text(row->out, "error", info->error);
     put_query_text(row->out, row->entry->query);
+    out_printf(row->out, ",\"late\":%" PRIu64 ",\"dropped\":%" PRIu64 ",\"dead\":%" PRIu64,
+        info->late, info->dropped, info->dead);
     out_text(row->out, "}\n");
     row->found = true;
     return false;

@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "processors/task/dropped.h"
 #include "processors/task/host_state.h"
 #include "processors/task/record_clock.h"
 #include "processors/task/task_internal.h"
@@ -227,6 +228,11 @@ static void host_count(mr_task *handle, const char *metric, int64_t n)
     size_t i = 0;
     while (i < task->result.metric_count && strcmp(task->result.metrics[i].name, metric) != 0)
         i++;
+    if (i == task->result.metric_count && strcmp(metric, TASK_METRIC_DROPPED) == 0) {
+        if (n > 0 && task_begin_effect(task))
+            task->counters.dropped += (uint64_t)n;
+        return;
+    }
     if (i == TASK_METRICS_MAX || strnlen(metric, METRIC_NAME_MAX + 1) > METRIC_NAME_MAX)
         return;
     if (i == task->result.metric_count) {

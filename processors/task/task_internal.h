@@ -163,6 +163,7 @@ struct task {
     uint32_t accounted;
     size_t current_undo_mark; /* length of the undo log before the current record's effects */
     uint64_t current_late;    /* counters.late before the current record's effects */
+    uint64_t current_dropped; /* the same for counters.dropped */
     int sticky;               /* first error of an effect in this callback, or 0 */
     enum task_fault fault;    /* the cause of `sticky` */
     /* The instance has processed a record whose effects were undone, so it must be destroyed and

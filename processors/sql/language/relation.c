@@ -366,7 +366,7 @@ static const struct {
     { "processors", "name VARCHAR, state VARCHAR, records BIGINT, emitted BIGINT, dead BIGINT, "
                     "lag BIGINT, error VARCHAR" },
     { "queries", "name VARCHAR, state VARCHAR, records BIGINT, lag BIGINT, error VARCHAR, "
-                 "query VARCHAR, dialect BIGINT" },
+                 "query VARCHAR, dialect BIGINT, late BIGINT, dropped BIGINT, dead BIGINT" },
     { "streams", "name VARCHAR, topic VARCHAR, columns VARCHAR" },
     { "tables", "name VARCHAR, topic VARCHAR, columns VARCHAR" },
     { "functions", "name VARCHAR, help VARCHAR" },

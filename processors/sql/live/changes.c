@@ -14,6 +14,7 @@
  */
 #include "processors/sql/live/task.h"
 #include "processors/sql/rows/writer.h"
+#include "processors/task/dropped.h"
 
 /* ---- the other tables ------------------------------------------------------------------------ */
 
@@ -50,6 +51,7 @@ int live_change_misfit(struct live_task *task, const char *reason)
     if (!task->removes) {
         task->task->h->log(task->task, MR_LOG_WARNING, reason);
         task->task->h->count(task->task, "misfits", 1);
+        task->task->h->count(task->task, TASK_METRIC_DROPPED, 1);
     }
     return MR_OK;
 }

@@ -219,6 +219,39 @@ def test_script_that_exhausts_its_memory() -> None:
         assert_serves(broker)
 
 
+def test_watchdog_lets_a_query_wait_for_its_registry() -> None:
+    with harness.Broker() as broker, socket.create_server(("127.0.0.1", 0)) as registry:
+        registry.settimeout(harness.RUN_S)
+        properties = f"WITH (format = 'avro', registry = 'http://127.0.0.1:{registry.getsockname()[1]}')"
+        script = broker.directory / "waits.sql"
+        script.write_text(f"CREATE STREAM t (n BIGINT) {properties}; CREATE STREAM o AS SELECT n FROM t")
+        processors.load(broker, script, "o", record_timeout_ms=1000)
+        harness.kcat(broker, "-P", "-t", "t", input=b"\0\0\0\0\1\2")
+        with registry.accept()[0]:
+            pids = workers(broker, "waits.sql")
+            status, answer = ask(broker, f"CREATE STREAM s {properties}", timeout_ms=1600)  # outlasts that limit
+            assert status == 503 and "has taken too long" in answer["error"], answer
+            assert pids and workers(broker, "waits.sql") == pids, broker.log_text()
+
+
+def test_late_and_skipped_records_are_shown() -> None:
+    shown = "SELECT name, late, dropped, dead FROM system.queries"
+    expected = [["counts", 1, 0, 1], ["kept", 0, 1, 0], ["sums", 0, 1, 0]]
+    with harness.Broker() as broker:
+        do(broker, "CREATE STREAM t (n BIGINT)")
+        do(broker, "CREATE TABLE u (k VARCHAR PRIMARY KEY, n BIGINT) WITH (topic = 't')")
+        records = [{"key": f"k{i}", "timestamp": 1700000000000 + minutes * 60000, "value": {"n": n}}
+                   for i, (minutes, n) in enumerate([(0, 1), (200, 1), (201, "no"), (1, 1)])]
+        harness.millrace("produce", "t", "-q", "-J", broker=broker, input="\n".join(map(json.dumps, records)))
+        do(broker, "CREATE TABLE counts AS SELECT window_start, SUM(n) AS n"
+           " FROM TABLE(TUMBLE(TABLE t, DESCRIPTOR(_ts), INTERVAL '1' HOUR)) GROUP BY window_start, window_end")
+        do(broker, "CREATE STREAM kept WITH (on_error = 'drop') AS SELECT n FROM t")
+        do(broker, "CREATE TABLE sums AS SELECT n, COUNT(*) AS keys FROM u GROUP BY n")
+        harness.wait_until(lambda: rows(broker, shown) == expected, what="the counts of the queries")
+        broker.restart(crash=True)
+        harness.wait_until(lambda: rows(broker, shown) == expected, what="the counts after a crash")
+
+
 def test_thread_stands_in_for_a_program_that_is_unusable() -> None:
     for program in ("/nonexistent/millrace", "/bin/false"):
         with harness.Broker({"processors.program": program}) as broker:
