@@ -13,6 +13,7 @@
 #include "processors/sql/adhoc/rows.h"
 #include "processors/sql/rows/writer.h"
 #include "protocol/base/mem.h"
+#include "protocol/base/scope.h"
 #include "protocol/base/thread.h"
 
 bool sql_scan_fits(const struct sql_query *query)
@@ -246,6 +247,7 @@ static int run_workers(struct worker *workers, int count, struct sql_scanner *sc
         if (workers[i].started)
             (void)pthread_join(workers[i].thread, NULL);
     }
+    scope_check(); /* a thread that has run out of memory has left its work unfinished */
     sql_scanner_read_ahead(scanner, false);
     int r = scanner->status;
     for (int i = 0; i < count && r == 0; i++)

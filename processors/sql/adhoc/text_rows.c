@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "protocol/base/scope.h"
 #include "protocol/text/c_locale.h"
 
 int text_rows_open(struct text_rows *rows, const char *path)
@@ -16,6 +17,7 @@ int text_rows_open(struct text_rows *rows, const char *path)
     *rows = (struct text_rows){ .fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK) };
     if (rows->fd < 0)
         return -errno;
+    scope_file_opened(rows->fd);
     int r = fstat(rows->fd, &status)  ? -errno
             : S_ISREG(status.st_mode) ? 0
             : S_ISDIR(status.st_mode) ? -EISDIR
@@ -29,6 +31,7 @@ int text_rows_open(struct text_rows *rows, const char *path)
 
 void text_rows_done(struct text_rows *rows)
 {
+    scope_file_closing(rows->fd);
     if (rows->fd >= 0)
         (void)close(rows->fd);
     rows->fd = -1;

@@ -143,7 +143,8 @@ TEST(program_state, sql_ignores_the_rounding_mode_of_the_program)
     cr_assert_eq(fesetround(FE_DOWNWARD), 0);
     millrace_broker *broker = open_with(in_memory, NULL);
     cr_assert_eq(
-        millrace_ask(broker, "POST /v1/sql", "{\"sql\": \"SELECT 0.1 + 0.2\"}", &answer, NULL), 0);
+        millrace_ask(broker, "POST /v1/sql", "{\"sql\": \"SELECT 1e-1 + 2e-1\"}", &answer, NULL),
+        0);
     cr_assert(strstr(answer, "[[0.30000000000000004]]"), "%s", answer);
     cr_assert_eq(fegetround(), FE_DOWNWARD);
     millrace_free(answer);
