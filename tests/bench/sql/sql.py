@@ -14,9 +14,12 @@ take turns. The first round warms up and does not count. The figures are medians
 brackets. CPU is user plus system time of the application and of the broker, without the JVM's JIT compilers. The first
 tenth of the events does not count, so neither does the start of a continuous query; nor does the start of Spark.
 For questions there is also the most memory that the broker had, and in parentheses how much more that is than before.
+The figures of the broker include its worker processes, whose memory is sampled every 50 ms.
 """
 
 import argparse
+import concurrent.futures
+import contextlib
 import collections
 import datetime
 import itertools
@@ -82,6 +85,36 @@ def cpu_seconds(pid: int) -> float:
     return seconds(process / "stat") - compilers
 
 
+def workers(pid: int) -> list[pathlib.Path]:
+    """Return the folders in /proc of the worker processes of a broker."""
+    found = []
+    for process in pathlib.Path("/proc").glob("[0-9]*"):
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            if (process / "stat").read_text().rpartition(")")[2].split()[1] == str(pid):
+                found.append(process)
+    return found
+
+
+def broker_seconds(pid: int) -> float:
+    """Return the CPU time of a broker with that of its worker processes, also of those that have ended."""
+    while True:
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # a worker has just ended
+            processes = [*workers(pid), pathlib.Path(f"/proc/{pid}")]
+            fields = [(process / "stat").read_text().rpartition(")")[2].split() for process in processes]
+            if all(process.exists() for process in processes):
+                return sum(int(ticks) for of_one in fields for ticks in of_one[11:15]) / CLOCK_TICKS
+
+
+def workers_kib(pid: int) -> int:
+    """Return the memory that the worker processes of a broker share with no other process."""
+    total = 0
+    for process in workers(pid):
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            total += sum(int(line.split()[1]) for line in (process / "status").read_text().splitlines()
+                         if line.startswith("RssAnon:"))
+    return total
+
+
 # ---- sides ---------------------------------------------------------------------------------------------------
 
 class Side:
@@ -137,7 +170,7 @@ class Jvm:
 
 
 class Millrace(Side):
-    """Runs the queries inside of the broker."""
+    """Runs the queries in the worker processes of the broker."""
 
     def __init__(self, broker: harness.Broker, topic: str) -> None:
         self.broker = broker
@@ -254,7 +287,7 @@ class Site:
 
     def use(self, side: Side) -> tuple[float, float, float]:
         """Return the time, and the CPU seconds of the application and of the broker."""
-        return time.monotonic(), sum(map(cpu_seconds, side.pids())), cpu_seconds(self.broker.pid)
+        return time.monotonic(), sum(map(cpu_seconds, side.pids())), broker_seconds(self.broker.pid)
 
 
 # ---- runs ----------------------------------------------------------------------------------------------------
@@ -333,10 +366,14 @@ def measure_stream(site: Site, side: Side, query: str) -> Run:
 
 def measure_question(site: Site, side: Side, query: str) -> Run:
     pathlib.Path(f"/proc/{site.broker.pid}/clear_refs").write_text("5\n")  # reset VmHWM
-    idle, before = site.broker.status_kib("VmRSS"), site.use(side)
-    side.ask(query)
+    idle, before, most = site.broker.status_kib("VmRSS"), site.use(side), 0
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        asked = pool.submit(side.ask, query)
+        while not concurrent.futures.wait([asked], timeout=0.05).done:
+            most = max(most, workers_kib(site.broker.pid))
+        asked.result()
     run = since(before, site.use(side), site.events)
-    return run._replace(memory=(idle, site.broker.status_kib("VmHWM")))
+    return run._replace(memory=(idle, site.broker.status_kib("VmHWM") + most))
 
 
 def spread(values: list[float], digits: int) -> str:
