@@ -566,7 +566,7 @@ static const struct config_key keys[] = {
         "This is a Java class, and the broker can't load Java classes.", .effect = CONFIG_REFUSED),
     KEY("process.roles", LIST, NULL, "Must contain broker; a controller alone is refused."),
     KEY("processors.program", STRING, NULL,
-        "Path of the program `millrace` that runs processors in processes of their own; default: "
+        "Path of the program `millrace` that runs processors and SQL in worker processes; default: "
         "this program, and in libmillrace the one that is installed with it or in PATH.",
         FIELD(TEXT, processors_program)),
     KEY("producer.id.expiration.check.interval.ms", INT, "600000",

@@ -13,7 +13,7 @@ static const struct metric table[METRIC_COUNT] = {
     [METRIC_UPTIME] = { "millrace_uptime_seconds", METRIC_GAUGE, UNIT_SECONDS,
         "Time since the broker was started." },
     [METRIC_CPU] = { "process_cpu_seconds_total", METRIC_COUNTER, UNIT_SECONDS,
-        "Processor time that the process has used, without the worker processes of processors." },
+        "Processor time that the process has used, without its worker processes." },
 
     /* -- The cluster -- */
     [METRIC_BROKERS] = { "kafka_brokers", METRIC_GAUGE, UNIT_NUMBER,
