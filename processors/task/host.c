@@ -12,9 +12,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "processors/task/dropped.h"
 #include "processors/task/host_state.h"
 #include "processors/task/record_clock.h"
+#include "processors/task/skipped.h"
 #include "processors/task/task_internal.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/murmur2.h"
@@ -222,17 +222,25 @@ static void host_log(mr_task *handle, int level, const char *text)
             (struct task_line){ .level = level, .text = line };
 }
 
+/* Count a metric of skipped.h. Returns false if it is another one. */
+static bool count_skipped(struct task *task, const char *metric, int64_t n)
+{
+    uint64_t *counter = strcmp(metric, TASK_METRIC_DROPPED) == 0 ? &task->counters.dropped
+                        : strcmp(metric, TASK_METRIC_LATE) == 0  ? &task->counters.late
+                                                                 : NULL;
+    if (counter && n > 0 && task_begin_effect(task))
+        *counter += (uint64_t)n;
+    return counter;
+}
+
 static void host_count(mr_task *handle, const char *metric, int64_t n)
 {
     struct task *task = host_task(handle);
     size_t i = 0;
     while (i < task->result.metric_count && strcmp(task->result.metrics[i].name, metric) != 0)
         i++;
-    if (i == task->result.metric_count && strcmp(metric, TASK_METRIC_DROPPED) == 0) {
-        if (n > 0 && task_begin_effect(task))
-            task->counters.dropped += (uint64_t)n;
+    if (i == task->result.metric_count && count_skipped(task, metric, n))
         return;
-    }
     if (i == TASK_METRICS_MAX || strnlen(metric, METRIC_NAME_MAX + 1) > METRIC_NAME_MAX)
         return;
     if (i == task->result.metric_count) {

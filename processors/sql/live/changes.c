@@ -14,7 +14,7 @@
  */
 #include "processors/sql/live/task.h"
 #include "processors/sql/rows/writer.h"
-#include "processors/task/dropped.h"
+#include "processors/task/skipped.h"
 
 /* ---- the other tables ------------------------------------------------------------------------ */
 

@@ -236,7 +236,7 @@ def test_watchdog_lets_a_query_wait_for_its_registry() -> None:
 
 def test_late_and_skipped_records_are_shown() -> None:
     shown = "SELECT name, late, dropped, dead FROM system.queries"
-    expected = [["counts", 1, 0, 1], ["kept", 0, 1, 0], ["sums", 0, 1, 0]]
+    expected = [["counts", 1, 0, 1], ["kept", 0, 1, 0], ["staged", 1, 0, 1], ["sums", 0, 1, 0]]
     with harness.Broker() as broker:
         do(broker, "CREATE STREAM t (n BIGINT)")
         do(broker, "CREATE TABLE u (k VARCHAR PRIMARY KEY, n BIGINT) WITH (topic = 't')")
@@ -245,6 +245,8 @@ def test_late_and_skipped_records_are_shown() -> None:
         harness.millrace("produce", "t", "-q", "-J", broker=broker, input="\n".join(map(json.dumps, records)))
         do(broker, "CREATE TABLE counts AS SELECT window_start, SUM(n) AS n"
            " FROM TABLE(TUMBLE(TABLE t, DESCRIPTOR(_ts), INTERVAL '1' HOUR)) GROUP BY window_start, window_end")
+        do(broker, "CREATE TABLE staged AS SELECT MAX(n) AS n FROM (SELECT window_start, SUM(n) AS n"
+           " FROM TABLE(TUMBLE(TABLE t, DESCRIPTOR(_ts), INTERVAL '1' HOUR)) GROUP BY window_start, window_end)")
         do(broker, "CREATE STREAM kept WITH (on_error = 'drop') AS SELECT n FROM t")
         do(broker, "CREATE TABLE sums AS SELECT n, COUNT(*) AS keys FROM u GROUP BY n")
         harness.wait_until(lambda: rows(broker, shown) == expected, what="the counts of the queries")

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "processors/sql/live/stages/stage.h"
+#include "processors/task/skipped.h"
 #include "protocol/base/mem.h"
 
 /* The time of a timer that outlasts all others. At its end, a bounded run fires only the timers up
@@ -176,6 +177,7 @@ bool stage_fits(struct stage_run *run, const struct stage *stage, const struct s
 void stage_late(struct stage_run *run)
 {
     run->task->task->h->count(run->task->task, "late", 1);
+    run->task->task->h->count(run->task->task, TASK_METRIC_LATE, 1);
 }
 
 /* ---- sorting --------------------------------------------------------------------------------- */
