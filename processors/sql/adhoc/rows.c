@@ -414,12 +414,21 @@ bool sql_windows_next(
 }
 
 /* Begin with the windows of a record. */
-static bool first_window(struct sql_rows *rows, struct sql_frame *frame)
+static bool first_window(struct sql_rows *rows)
 {
     const struct sql_from *from = rows->scanner->from;
+    if (!rows->frame)
+        rows->frame = mem_zalloc(1, sizeof(*rows->frame));
+    struct sql_frame *frame = rows->frame;
+    sql_scratch_reset(&frame->scratch);
+    frame->failed = false;
+    frame->now_ms = rows->scanner->run->now_ms;
     frame->rows[from->index] = rows->reader.values;
     rows->windows = sql_windows_of(&from->window, sql_run(from->window.time, frame));
-    return sql_windows_next(&rows->windows, from, rows->reader.values);
+    if (!frame->failed)
+        return sql_windows_next(&rows->windows, from, rows->reader.values);
+    sql_run_misfit(rows->scanner->run, frame->error);
+    return rows->windows.begun = false;
 }
 
 static bool read_row(struct sql_rows *rows, const struct record_view *view)
@@ -441,6 +450,14 @@ static bool read_row(struct sql_rows *rows, const struct record_view *view)
     return false;
 }
 
+static bool read_version(struct sql_rows *rows, const struct record_view *view)
+{
+    rows->version[VERSION_KEY] = value_text(view->key.data, view->key.len);
+    rows->version[VERSION_TIME] = value_int(view->timestamp);
+    rows->version[VERSION_EXISTS] = value_int(view->value.data && read_row(rows, view));
+    return !rows->reader.status;
+}
+
 bool sql_rows_next(struct sql_rows *rows)
 {
     const struct sql_from *from = rows->scanner->from;
@@ -452,15 +469,10 @@ bool sql_rows_next(struct sql_rows *rows)
     if (rows->windows.begun && sql_windows_next(&rows->windows, from, rows->reader.values))
         return true;
     while (!rows->reader.status && next_record(rows, &view)) {
-        if (!read_row(rows, &view))
-            continue;
-        if (!from->window.kind || from->window.kind == WINDOW_SESSION)
-            return true;
-        struct sql_frame frame = { .scratch = *rows->scratch,
-            .now_ms = rows->scanner->run->now_ms };
-        bool found = first_window(rows, &frame);
-        *rows->scratch = frame.scratch;
-        if (found)
+        if (from->as_of)
+            return read_version(rows, &view);
+        if (read_row(rows, &view) &&
+            (!from->window.kind || from->window.kind == WINDOW_SESSION || first_window(rows)))
             return true;
     }
     return false;
@@ -480,6 +492,9 @@ void sql_rows_done(struct sql_rows *rows)
     compressor_done(&rows->compressor);
     out_done(&rows->unpacked);
     mem_free(rows->headers);
+    if (rows->frame)
+        sql_frame_done(rows->frame);
+    mem_free(rows->frame);
 }
 
 /* ---- scanners -------------------------------------------------------------------------------- */
@@ -565,7 +580,7 @@ int sql_scanner_open(struct sql_scanner *scanner, struct sql_run *run, const str
         if (scanner->partitions[i].end > end)
             scanner->partitions[i].end = end;
     }
-    if (relation->kind == RELATION_TABLE)
+    if (relation->kind == RELATION_TABLE && !from->as_of)
         r = find_newest(scanner);
     return r ? r : restrict_offsets(scanner, needed);
 }

@@ -75,6 +75,8 @@ struct sql_windows sql_windows_of(const struct sql_window *window, struct sql_va
 bool sql_windows_next(
     struct sql_windows *windows, const struct sql_from *from, struct sql_value *row);
 
+enum { VERSION_KEY, VERSION_TIME, VERSION_EXISTS, VERSION_VALUES };
+
 /* An iterator over the rows of a scanner. Each thread has its own. */
 struct sql_rows {
     struct sql_scanner *scanner;
@@ -90,6 +92,10 @@ struct sql_rows {
     struct sql_header *headers;
     size_t header_capacity;
     struct sql_windows windows; /* of the current record */
+    struct sql_frame *frame;    /* computes the time of the windows; NULL until then */
+    /* With FOR SYSTEM_TIME AS OF, each record of the table is a row, and this describes it. If it
+     * deletes the row or does not fit, its columns are not read. */
+    struct sql_value version[VERSION_VALUES];
     struct sql_scratch *scratch;
 };
 void sql_rows_init(struct sql_rows *rows, struct sql_scanner *scanner, struct sql_scratch *scratch);

@@ -171,7 +171,10 @@ static void worker_init(struct worker *worker, struct sql_scanner *scanner,
 {
     struct sql_run *run = scanner->run;
     *worker = (struct worker){ .run = run, .result = result };
-    worker->arrays = mem_zalloc(SQL_FROM_MAX, sizeof(*worker->arrays));
+    size_t count = 0;
+    for (const struct sql_from *from = run->query->from; from; from = from->next)
+        count++;
+    worker->arrays = mem_zalloc(count, sizeof(*worker->arrays));
     sql_rows_init(&worker->rows, scanner, &worker->scratch);
     sql_groups_init(&worker->groups, run, aggregates);
     worker->frame.now_ms = run->now_ms;

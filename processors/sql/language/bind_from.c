@@ -341,11 +341,20 @@ bool bind_count_relation(struct sql_binder *binder, struct sql_from *from)
 
 static void bind_as_of(struct sql_binder *binder, struct sql_from *from)
 {
-    if (!binder->names->continuous)
-        bind_fail(binder, from->as_of->place,
-            "only a continuous query keeps the earlier rows of a table for FOR SYSTEM_TIME AS OF: "
-            "write CREATE STREAM name AS SELECT, or add EMIT CHANGES");
+    const struct sql_relation *table = from->relation;
     bind_expr(binder, from->as_of);
+    if (binder->names->continuous || *binder->error->text) /* its planner checks more */
+        return;
+    if (!table || table->kind != RELATION_TABLE || from->window.kind || from->join == JOIN_NONE ||
+        from->join == JOIN_RIGHT || from->join == JOIN_FULL)
+        bind_fail(
+            binder, from->place, "FOR SYSTEM_TIME AS OF is for a table after JOIN or LEFT JOIN");
+    else if (table->time_column != sql_pseudo_column(table, PSEUDO_TS))
+        bind_fail(binder, from->place,
+            "the rows of a table are valid from the times of their records, so the table can't "
+            "have WATERMARK FOR or the property timestamp here");
+    else if (from->as_of->type.kind != SQL_TIMESTAMP)
+        bind_fail(binder, from->as_of->place, "AS OF needs a TIMESTAMP");
 }
 
 void bind_from(struct sql_binder *binder, struct sql_query *query)

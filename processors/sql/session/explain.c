@@ -60,7 +60,8 @@ static void explain_read(void *rows, const struct sql_from *from, const struct s
             (const char *)relation->name.data);
     } else {
         out_printf(&text, "read %s of the %s %.*s",
-            relation->kind == RELATION_TABLE ? "the newest record of each key" : "the records",
+            relation->kind == RELATION_TABLE && !from->as_of ? "the newest record of each key"
+                                                             : "the records",
             relation->kind == RELATION_FILE ? "file" : "topic", (int)relation->topic.len,
             (const char *)relation->topic.data);
         explain_range(&text, needed);

@@ -84,12 +84,20 @@ bool executor_is_full(const struct executor *executor, size_t size)
     return used > limit / 4 * 3 && (size > limit / SMALL_SHARE || used > limit);
 }
 
+static void count_plan(struct executor *executor)
+{
+    size_t size = executor->arena.used;
+    (void)sql_run_takes_memory(executor->run, size - executor->counted);
+    if (size > PLAN_MIN && size > executor->run->memory_max)
+        executor_lacks_memory(executor, bytes_text("the plan of the query"));
+    executor->counted = size;
+}
+
 void *executor_alloc(struct executor *executor, size_t count, size_t size)
 {
-    size_t bytes = (count ? count : 1) * size;
-    if (!sql_run_takes_memory(executor->run, bytes) && executor->arena.used > PLAN_MIN)
-        executor_lacks_memory(executor, bytes_text("the plan of the query"));
-    return sql_new(&executor->arena, bytes);
+    void *memory = sql_new(&executor->arena, (count ? count : 1) * size);
+    count_plan(executor);
+    return memory;
 }
 
 void *executor_own(struct executor *executor, size_t size, void (*done)(void *object))
@@ -115,6 +123,7 @@ struct out *executor_buffer(struct executor *executor)
 void exprs_add(struct executor *executor, struct exprs *exprs, const struct sql_expr *expr)
 {
     *SQL_APPEND(&executor->arena, exprs->items, exprs->count) = expr;
+    count_plan(executor);
 }
 
 static void op_done(void *object)

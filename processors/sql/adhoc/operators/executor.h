@@ -18,6 +18,7 @@ struct executor {
     struct sql_frame frame;
     int status;          /* the first error */
     struct arena arena;  /* of the plan */
+    size_t counted;      /* how much of it the query's memory has */
     struct owned *owned; /* see executor_own */
     struct spill *spill; /* NULL until rows exceed the memory limit */
     uintptr_t stack;     /* where the stack was when the caller entered */

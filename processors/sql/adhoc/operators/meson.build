@@ -1,6 +1,7 @@
 sql_operator_files = files(
   'executor.c',
   'group.c',
+  'history.c',
   'join.c',
   'over.c',
   'over_frame.c',

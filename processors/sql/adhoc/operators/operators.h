@@ -10,11 +10,11 @@
 #include "processors/sql/adhoc/operators/store.h"
 #include "processors/sql/adhoc/rows.h"
 
-/* ---- the rows of one relation: read.c, time_windows.c ---------------------------------------- */
+/* ---- the rows of one relation: read.c, time_windows.c, history.c------------------------------ */
 
 /* Make one row without columns. */
 struct sql_op *op_single(struct executor *executor);
-/* Read a topic, a file or a list. */
+/* Read a topic, a file or a list. Its `values` are sql_rows.version. */
 struct sql_op *op_read(
     struct executor *executor, const struct sql_from *from, const struct sql_needed *needed);
 struct sql_op *op_unnest(
@@ -29,6 +29,12 @@ struct sql_op *op_fixed_windows(
  * which columns are needed. */
 struct sql_op *op_sessions(struct sql_op *input, const struct sql_from *from, const bool *used,
     const struct sql_expr *time, struct exprs keys);
+
+/* The columns after all others: from when to when a row was valid, inclusive. */
+enum { HISTORY_FIRST, HISTORY_LAST, HISTORY_COLUMNS };
+/* Return all rows that a table has had. `used` says which columns are needed, and is set for the
+ * added ones. */
+struct sql_op *op_history(struct sql_op *read, const struct sql_from *from, const bool *used);
 
 /* ---- joins: join.c --------------------------------------------------------------------------- */
 

@@ -208,7 +208,7 @@ static struct sql_expr *plan_window(struct select *select, const struct sql_expr
 /* Return a copy of an expression, or NULL if it can be computed as it is. */
 static struct sql_expr *plan_copy(struct select *select, const struct sql_expr *expr)
 {
-    if (!expr || expr->kind == EXPR_LITERAL || select->executor->status)
+    if (!expr || expr->kind == EXPR_LITERAL || !executor_continues(select->executor))
         return NULL;
     if (expr->over)
         return plan_window(select, expr);

@@ -108,6 +108,20 @@ static void add_within(struct joining *joining, struct relation *relation)
         joining, relation, from->time, plan_shifted(joining->executor, first, from->after_ms));
 }
 
+/* FOR SYSTEM_TIME AS OF needs a row that was valid at a time. */
+static void add_as_of(struct joining *joining, struct relation *relation, struct sql_from *from)
+{
+    struct sql_expr *times = executor_alloc(joining->executor, HISTORY_COLUMNS, sizeof(*times));
+    for (uint32_t i = 0; i < HISTORY_COLUMNS; i++)
+        times[i] = (struct sql_expr){ .kind = EXPR_COLUMN,
+            .type = from->as_of->type,
+            .from = from,
+            .column = (uint32_t)sql_from_width(from) + i,
+            .run = run_column };
+    add_not_after(joining, relation, &times[HISTORY_FIRST], from->as_of);
+    add_not_after(joining, relation, from->as_of, &times[HISTORY_LAST]);
+}
+
 static void add_to_pool(struct joining *joining, struct exprs conditions)
 {
     struct pooled *pool =
@@ -155,18 +169,31 @@ static bool precedes_window(
     return true;
 }
 
-/* Sessions consist of the rows that pass WHERE. Without PARTITION BY, each group has its own. */
-static struct sql_op *plan_sessions(struct joining *joining, const struct relation *relation,
-    struct sql_op *input, struct exprs conditions)
+/* Remove the conditions of WHERE that choose the rows of sessions from a list, and return them. */
+static struct exprs take_before_sessions(
+    struct joining *joining, const struct sql_from *from, struct exprs *conditions)
+{
+    struct exprs before = { 0 }, after = { 0 };
+    struct exprs where = conditions_of(joining, joining->select->query->where);
+    for (size_t i = 0; i < conditions->count; i++) {
+        size_t at = 0;
+        while (at < where.count && where.items[at] != conditions->items[i])
+            at++;
+        bool early = at < where.count && precedes_window(joining, from, conditions->items[i]);
+        exprs_add(joining->executor, early ? &before : &after, conditions->items[i]);
+    }
+    *conditions = after;
+    return before;
+}
+
+/* Without PARTITION BY, each group has its own sessions. */
+static struct sql_op *plan_sessions(
+    struct joining *joining, const struct relation *relation, struct sql_op *input)
 {
     const struct sql_query *query = joining->select->query;
     const struct sql_from *from = relation->from;
     const struct sql_window *window = &from->window;
-    struct exprs keys = { 0 }, before = { 0 }, where = conditions_of(joining, query->where);
-    for (size_t i = 0; i < where.count; i++) {
-        if (precedes_window(joining, from, where.items[i]))
-            exprs_add(joining->executor, &before, where.items[i]);
-    }
+    struct exprs keys = { 0 };
     for (size_t i = 0; i < window->partition_count; i++)
         exprs_add(joining->executor, &keys, window->partition[i]);
     for (size_t i = 0; i < query->group_count && !window->partition_count; i++) {
@@ -174,9 +201,8 @@ static struct sql_op *plan_sessions(struct joining *joining, const struct relati
             exprs_add(joining->executor, &keys, query->groups[i]);
     }
     plan_step(joining->select->planner, "sort the rows by their times, and form sessions");
-    struct sql_op *op = op_sessions(filter(joining, input, before), from, relation->used,
-        plan_expr(joining->select, window->time), plan_exprs(joining->select, keys));
-    return filter(joining, op, conditions);
+    return op_sessions(input, from, relation->used, plan_expr(joining->select, window->time),
+        plan_exprs(joining->select, keys));
 }
 
 /* Return the rows of a relation for which the conditions are true. */
@@ -187,11 +213,16 @@ static struct sql_op *plan_relation(
     const struct plan_steps *steps = select->planner->steps;
     const struct sql_from *from = relation->from;
     bool sessions = from->window.kind == WINDOW_SESSION;
+    struct exprs first = { 0 }; /* the conditions for the records */
     struct sql_op *op;
+    if (sessions)
+        first = take_before_sessions(joining, from, &conditions);
+    else if (!from->as_of)
+        first = conditions;
     if (from->relation) {
         struct sql_needed needed = SQL_NEEDED_ALL;
-        for (size_t i = 0; i < conditions.count && !sessions; i++)
-            sql_needed_by(&needed, from, conditions.items[i]);
+        for (size_t i = 0; i < first.count; i++)
+            sql_needed_by(&needed, from, first.items[i]);
         steps->read(steps->context, from, &needed);
         op = op_read(joining->executor, from, &needed);
     } else if (from->kind == FROM_UNNEST) {
@@ -201,8 +232,11 @@ static struct sql_op *plan_relation(
         if (from->window.kind && !sessions)
             op = op_fixed_windows(op, from, plan_expr(select, from->window.time));
     }
-    return sessions ? plan_sessions(joining, relation, op, conditions)
-                    : filter(joining, op, conditions);
+    if (sessions)
+        op = plan_sessions(joining, relation, filter(joining, op, first));
+    if (from->as_of)
+        op = op_history(op, from, relation->used);
+    return filter(joining, op, conditions);
 }
 
 /* ---- joins ----------------------------------------------------------------------------------- */
@@ -354,13 +388,19 @@ const struct sql_from *plan_record_order(
     return from && from->relation ? from : NULL;
 }
 
+static size_t width_of(const struct sql_from *from)
+{
+    return sql_from_width(from) + (from->as_of ? HISTORY_COLUMNS : 0);
+}
+
 /* Return which columns of a relation later steps need. */
 static bool *used_columns(const struct joining *joining, const struct sql_from *from)
 {
     const struct sql_query *query = joining->select->query;
-    size_t width = sql_from_width(from);
+    size_t width = width_of(from);
     bool *used = executor_alloc(joining->executor, width, sizeof(*used)), ordered = false;
-    memcpy(used, from->used, width * sizeof(*used));
+    for (size_t i = 0; i < width; i++)
+        used[i] = i >= sql_from_width(from) || from->used[i];
     for (size_t i = 0; i < query->aggregate_count; i++)
         ordered |= query->aggregates[i]->aggregate > AGGREGATE_MAX &&
                    plan_record_order(query, query->aggregates[i]) == from;
@@ -372,7 +412,7 @@ static bool *used_columns(const struct joining *joining, const struct sql_from *
     return used;
 }
 
-static void add_relation(struct joining *joining, const struct sql_from *from)
+static void add_relation(struct joining *joining, struct sql_from *from)
 {
     struct executor *executor = joining->executor;
     struct relation *relation = &joining->relations[joining->count];
@@ -380,10 +420,12 @@ static void add_relation(struct joining *joining, const struct sql_from *from)
         .bit = UINT64_C(1) << joining->count++,
         .on = conditions_of(joining, from->on),
         .used = used_columns(joining, from) };
-    relation->slot = row_slot_new(
-        executor, &executor->frame.rows[from->index], sql_from_width(from), relation->used);
+    relation->slot =
+        row_slot_new(executor, &executor->frame.rows[from->index], width_of(from), relation->used);
     if (from->before_ms >= 0 && from->time && joining->count > 1)
         add_within(joining, relation);
+    if (from->as_of)
+        add_as_of(joining, relation, from);
     plan_add_inputs(joining->select->planner, from, &relation->inputs);
     relation->lateral = plan_needs_of(joining->select, &relation->inputs).relations;
     relation->prerequisite = relation->lateral;
@@ -409,7 +451,7 @@ struct sql_op *plan_from(struct select *select)
         executor_fail(
             select->executor, -EINVAL, "one FROM can have at most %d relations", RELATIONS_MAX);
     joining.relations = executor_alloc(select->executor, count, sizeof(*joining.relations));
-    for (const struct sql_from *from = select->query->from; from && !select->executor->status;
+    for (struct sql_from *from = select->query->from; from && !select->executor->status;
          from = from->next)
         add_relation(&joining, from);
     if (select->executor->status)

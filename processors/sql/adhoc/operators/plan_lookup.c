@@ -190,7 +190,7 @@ static void choose_range(struct terms *terms)
 static void add_conditions(struct terms *terms, struct exprs conditions)
 {
     struct executor *executor = terms->select->executor;
-    for (size_t i = 0; i < conditions.count; i++) {
+    for (size_t i = 0; i < conditions.count && executor_continues(executor); i++) {
         const struct sql_expr *condition = conditions.items[i];
         enum side side = side_of(terms, condition);
         if (side != SIDE_BOTH) {
@@ -257,10 +257,13 @@ static size_t split_or(const struct terms *common, struct exprs conditions,
         if (!key_count(&all[i]) && all[i].rest.count)
             return 0;
         keyed |= key_count(&all[i]) > 0;
-        add_conditions(&all[i], conditions);
         all[i].lookup.operand = parts;
     }
-    return keyed || !key_count(common) ? operands.count : 0;
+    if (!keyed && key_count(common))
+        return 0;
+    for (size_t i = 0; i < operands.count; i++)
+        add_conditions(&all[i], conditions);
+    return operands.count;
 }
 
 /* ---- joins ----------------------------------------------------------------------------------- */

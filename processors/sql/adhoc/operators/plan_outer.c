@@ -90,6 +90,7 @@ static void add_relation(
 {
     plan_add_inputs(planner, from, columns);
     plan_add_columns(planner, from->on, columns);
+    plan_add_columns(planner, from->as_of, columns);
     plan_add_columns(planner, from->window.time, columns);
     add_list(planner, from->window.partition, from->window.partition_count, columns);
     struct query_note *note = from->query ? find_note(planner, from->query) : NULL;

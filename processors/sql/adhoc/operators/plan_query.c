@@ -68,7 +68,7 @@ static struct sql_op *plan_groups(struct select *select, struct sql_op *input)
 
 static struct sql_op *plan_windows(struct select *select, struct sql_op *op)
 {
-    for (size_t i = 0; i < select->window_count; i++) {
+    for (size_t i = 0; i < select->window_count && executor_continues(select->executor); i++) {
         struct over_plan *plan = select->windows[i];
         plan_step(
             select->planner, "sort the rows, and compute %zu window functions", plan->calls.count);

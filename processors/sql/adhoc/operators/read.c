@@ -93,6 +93,7 @@ struct sql_op *op_read(
     struct read *read = op_new(executor, &type, NULL);
     read->from = from;
     read->needed = *needed;
+    read->op.values = read->rows.version;
     return &read->op;
 }
 

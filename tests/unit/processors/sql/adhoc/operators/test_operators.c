@@ -15,7 +15,8 @@ enum { LITTLE_MEMORY = 20000, MANY = 3000 };
 
 static const char declarations[] =
     "CREATE STREAM s (id BIGINT, k VARCHAR, x DOUBLE, price DECIMAL(30,2), at TIMESTAMP);"
-    "CREATE STREAM t (id BIGINT, k BIGINT, z BIGINT, mail VARCHAR);";
+    "CREATE STREAM t (id BIGINT, k BIGINT, z BIGINT, mail VARCHAR);"
+    "CREATE TABLE prices (k BIGINT PRIMARY KEY, price BIGINT);";
 
 /* s has 4 rows. t has MANY, one each second, with k = id % 10 and z = 0. */
 static void fill(struct sql_topics *topics)
@@ -167,8 +168,37 @@ TEST(operators, makes_windows_over_a_query)
           "window_end, COUNT(*) FROM SESSION(TABLE w, DESCRIPTOR(at), INTERVAL '2' SECOND) "
           "GROUP BY 1, 2 HAVING COUNT(*) > 1",
             "1970-01-01T00:00:01.000Z|1970-01-01T00:00:05.000Z|2\n" },
+        /* WHERE must not remove the partners before the join. */
+        { "SELECT COUNT(*) FROM s a LEFT JOIN SESSION(TABLE s, DESCRIPTOR(_ts), INTERVAL '1' "
+          "SECOND) b ON a.id = b.id + 1 WHERE b.id IS NULL",
+            "1\n" },
     };
     CHECK_EXAMPLES(examples);
+}
+
+TEST(operators, finds_the_row_of_a_time)
+{
+    static const struct {
+        int64_t time;
+        const char *value;
+    } records[] = { { 5000, "{\"price\":1}" }, { 31000, NULL }, { 21000, "{\"price\":9}" },
+        { 21000, "{\"price\":2}" }, { 35000, "{\"price\":3}" }, { 45000, "{\"price\":[]}" } };
+    struct sql_topics topics;
+    fill(&topics);
+    for (size_t i = 0; i < ARRAY_COUNT(records); i++)
+        sql_topics_add(&topics, "prices", 0, records[i].time, "1", records[i].value);
+    char *script = mem_printf(
+        "%sSELECT id, price FROM t LEFT JOIN prices FOR SYSTEM_TIME AS OF "
+        "t._ts AS p ON p.k = t.k AND p._ts > TIMESTAMP '1970-01-01' WHERE t.k = 1 AND id < 60",
+        declarations);
+    for (size_t memory = 0; memory < 2; memory++) {
+        static const char expected[] = "1|NULL\n11|1\n21|2\n31|NULL\n41|3\n51|NULL\nskipped 1: ";
+        char *rows = sql_test_select(&topics, script, ENGINE_ANY, memory);
+        cr_expect(strncmp(rows, expected, strlen(expected)) == 0, "%s", rows);
+        mem_free(rows);
+    }
+    mem_free(script);
+    sql_topics_done(&topics);
 }
 
 /* Each query reads the one before it twice, so there are 2^15 ways through the chain. */
