@@ -1,4 +1,5 @@
 sql_operator_files = files(
+  'distinct_count.c',
   'executor.c',
   'group.c',
   'history.c',

@@ -7,6 +7,7 @@
  */
 #include "processors/sql/adhoc/operators/sliding.h"
 
+#include "processors/sql/adhoc/operators/distinct_count.h"
 #include "processors/sql/adhoc/operators/row.h"
 #include "processors/sql/rows/aggregate.h"
 #include "processors/sql/rows/writer.h"
@@ -19,6 +20,7 @@ struct sliding {
     /* For DISTINCT in frames that begin with the partition: the values so far. Only the first row
      * with a value counts, so the accumulators need no list. Otherwise NULL. */
     struct row_store *seen;
+    struct distinct_count *counter;    /* for COUNT(DISTINCT), in place of accumulators; or NULL */
     struct row_store *rows, *suffixes; /* accumulators; the last suffix comes first */
     struct row_cursor *row_cursor, *suffix_cursor;
     uint64_t start, middle, end;
@@ -68,9 +70,11 @@ struct sliding *sliding_new(struct executor *executor, const struct sql_expr *ca
         .whole = executor_buffer(executor),
         .value = executor_buffer(executor) };
     used.distinct = false;
-    if (call->distinct && call->arg_count == 1 &&
-        (!call->over->framed || call->over->start.kind == BOUND_FIRST) &&
-        aggregates_of(executor, used).items->list == LIST_NONE)
+    if (call->distinct && call->aggregate == AGGREGATE_COUNT)
+        sliding->counter = distinct_count_new(executor);
+    else if (call->distinct && call->arg_count == 1 &&
+             (!call->over->framed || call->over->start.kind == BOUND_FIRST) &&
+             aggregates_of(executor, used).items->list == LIST_NONE)
         sliding->seen = row_store_new(executor);
     else
         used.distinct = call->distinct;
@@ -99,21 +103,28 @@ void sliding_reset(struct sliding *sliding)
     row_store_clear(sliding->rows);
     if (sliding->seen)
         row_store_clear(sliding->seen);
+    if (sliding->counter)
+        distinct_count_reset(sliding->counter);
     restart(sliding, 0);
 }
 
 void sliding_prepare(struct sliding *sliding, struct sql_frame *frame)
 {
     accumulate(&sliding->aggregates, frame, row_store_count(sliding->rows), sliding->prepared);
-    if (!sliding->seen)
+    if (!sliding->seen && !sliding->counter)
         return;
     struct sql_value value = sql_aggregate_argument(sliding->aggregates.items, frame);
     sliding->key->len = 0;
-    sql_write_sortable(sliding->key, &value, 1);
+    if (!value_is_null(value))
+        sql_write_sortable(sliding->key, &value, 1);
 }
 
 void sliding_add(struct sliding *sliding)
 {
+    if (sliding->counter) {
+        distinct_count_add(sliding->counter, buffer_bytes(sliding->key));
+        return;
+    }
     bool counts = !sliding->seen || row_store_add_new(sliding->seen, buffer_bytes(sliding->key));
     row_store_append(sliding->rows, buffer_bytes(counts ? sliding->prepared : sliding->empty));
 }
@@ -182,6 +193,8 @@ struct sql_value sliding_value(
     struct sliding *sliding, uint64_t start, uint64_t end, struct sql_frame *frame)
 {
     struct sql_value value;
+    if (sliding->counter)
+        return value_int(distinct_count_of(sliding->counter, start, end));
     if (!sliding->known || start != sliding->start || end != sliding->end) {
         sql_accumulator_values(&sliding->aggregates, move(sliding, start, end), frame, &value);
         sliding->known = !frame->failed;

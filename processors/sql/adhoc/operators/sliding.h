@@ -3,7 +3,7 @@
  *
  * It merges accumulators (aggregate.h) and never subtracts, so it is exact for each aggregate.
  * While both ends of the frame move forward, a row is merged at most three times. Only aggregates
- * that keep all their values take time in proportion to the frame.
+ * that keep all their values, except COUNT(DISTINCT), take time in proportion to the frame.
  */
 #ifndef SQL_SLIDING_H
 #define SQL_SLIDING_H

@@ -135,6 +135,9 @@ TEST(operators, computes_frames_of_each_type)
           "a, COUNT(*) OVER (ORDER BY k GROUPS 1 PRECEDING) b, COUNT(DISTINCT mail) OVER (ORDER BY "
           "id) c FROM t) q",
             "2001000|1710000|3000\n" },
+        { "SELECT SUM(n) FROM (SELECT COUNT(DISTINCT id % 100) OVER (ORDER BY id ROWS 999 "
+          "PRECEDING) n FROM t) q",
+            "295050\n" },
         { "SELECT k, RANK() OVER (ORDER BY SUM(id) DESC), SUM(COUNT(*)) OVER () FROM s GROUP BY k "
           "ORDER BY k",
             "a|1|4\nb|3|4\nNULL|1|4\n" },
