@@ -189,6 +189,12 @@ void operation_create_topic(struct operation *operation, const struct sql_statem
         next(operation);
         return;
     }
+    if (statement && !statement->dialect_7 && sql_property(statement, "replicas").data &&
+        !sql_property_is(statement, "replicas", "1") && !broker->config->replication_factor_clamp) {
+        operation_fail(operation, 400,
+            "replicas is larger than the number of brokers, 1 (see replication.factor.clamp)");
+        return;
+    }
     char names[2][24] = { "cleanup.policy", "retention.ms" }, policy[24], kept[32];
     struct topic_config_entry entries[2] = { { names[0], policy }, { names[1], kept } };
     bool table = statement && statement->table;

@@ -24,6 +24,7 @@ enum {
     CURLOPT_WRITEFUNCTION = 20011,
     CURLOPT_XFERINFOFUNCTION = 20219,
     CURLOPT_XFERINFODATA = 10057,
+    CURLOPT_CAINFO_BLOB = 40309,
     CURLPROTO_HTTP_HTTPS = 1 | 2,
     CURLINFO_RESPONSE_CODE = 0x200002,
     CURL_ERROR_SIZE = 256,
@@ -34,6 +35,12 @@ enum {
 struct header {
     char *text;
     struct header *next;
+};
+/* struct curl_blob */
+struct blob {
+    const void *data;
+    size_t len;
+    unsigned flags;
 };
 /* The headers of a request with a body. Without "Expect:", libcurl waits for "100 Continue". */
 struct headers {
@@ -120,7 +127,8 @@ int http_client_send(
     (void)client->easy_setopt(handle, CURLOPT_TIMEOUT_MS, (long)request->timeout_ms);
     (void)client->easy_setopt(handle, CURLOPT_NOSIGNAL, 1L);
     (void)client->easy_setopt(handle, CURLOPT_PROTOCOLS, (long)CURLPROTO_HTTP_HTTPS);
-    (void)client->easy_setopt(handle, CURLOPT_PROXY, "");
+    if (!request->uses_proxy)
+        (void)client->easy_setopt(handle, CURLOPT_PROXY, "");
     (void)client->easy_setopt(handle, CURLOPT_USERAGENT, "millrace/" MILLRACE_VERSION);
     (void)client->easy_setopt(handle, CURLOPT_ERRORBUFFER, reason);
     (void)client->easy_setopt(handle, CURLOPT_WRITEFUNCTION, take);
@@ -128,6 +136,14 @@ int http_client_send(
     (void)client->easy_setopt(handle, CURLOPT_NOPROGRESS, 0L);
     (void)client->easy_setopt(handle, CURLOPT_XFERINFOFUNCTION, progress);
     (void)client->easy_setopt(handle, CURLOPT_XFERINFODATA, request);
+    struct blob authorities = { request->authorities.data, request->authorities.len, 0 };
+    if (authorities.data && client->easy_setopt(handle, CURLOPT_CAINFO_BLOB, &authorities)) {
+        client->easy_cleanup(handle);
+        (void)snprintf(error, error_size,
+            "this libcurl takes no certificates as text; install "
+            "them among those of the system, or use libcurl 7.77 or later with OpenSSL");
+        return -EIO;
+    }
     if (request->sent.data)
         set_sent(client, handle, request, &headers);
     scope_waits(true);

@@ -2,7 +2,7 @@
  * http_client.h - blocking GET and POST requests over HTTP or HTTPS, with libcurl.
  *
  * The library is loaded when it is first needed, so a broker that fetches nothing starts faster and
- * works without it. Redirects are not followed, and proxies of the environment are not used.
+ * works without it. Redirects are not followed.
  */
 #ifndef PROCESSORS_REMOTE_HTTP_CLIENT_H
 #define PROCESSORS_REMOTE_HTTP_CLIENT_H
@@ -32,6 +32,8 @@ struct http_request {
     struct out *body;          /* receives the response body (appended) */
     struct bytes sent;         /* request body for POST; null: use GET */
     const char *sent_type;     /* its Content-Type */
+    bool uses_proxy;           /* obey http_proxy, https_proxy, all_proxy and no_proxy */
+    struct bytes authorities;  /* certificates to trust, in PEM; null: those of the system */
     long code;                 /* the status code of the response */
 };
 

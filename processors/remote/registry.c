@@ -22,6 +22,7 @@
 #include "protocol/formats/json/json.h"
 #include "protocol/formats/json/json_read.h"
 #include "protocol/formats/protobuf/protobuf.h"
+#include "protocol/formats/uuid_text.h"
 #include "storage/platform/clock.h"
 
 enum {
@@ -32,22 +33,30 @@ enum {
     FETCH_MEMORY_MAX = 64 << 20,
 };
 
+/* The tag of a schema, followed by zeros. */
+struct tag {
+    uint8_t data[REGISTRY_TAG_MAX];
+};
+
 struct registry_entry {
     struct tree_node node;
+    struct tag tag;
     struct registry_schema schema;
 };
 
 struct registry {
-    char *url;            /* without a slash at the end */
-    char *host;           /* the URL without password and parameters, for messages */
+    char *url;  /* without a slash at the end */
+    char *host; /* the URL without password and parameters, for messages */
+    bool uses_proxy;
+    struct bytes authorities;
     pthread_mutex_t lock; /* guards what follows */
     struct http_client http;
     const atomic_bool *cancel; /* or NULL */
-    struct tree schemas;       /* struct registry_entry by id */
+    struct tree schemas;       /* struct registry_entry by tag */
     const struct registry_schema *written;
-    /* Recent failures, indexed by schema id % FAILURES. */
+    /* Recent failures, indexed by a byte of the tag. */
     struct failure {
-        uint32_t id;
+        struct tag tag;
         int status; /* 0: none */
         int64_t until_ns;
         char error[ERROR_SIZE];
@@ -79,11 +88,57 @@ static PRINTF_LIKE(3, 4) int fetch_failed(struct fetch *fetch, int status, const
     return status;
 }
 
-static int compare_ids(const void *key, const struct tree_node *node)
+static int compare_tags(const void *key, const struct tree_node *node)
 {
-    uint32_t a = *(const uint32_t *)key;
-    uint32_t b = container_of_const(node, struct registry_entry, node)->schema.id;
-    return (a > b) - (a < b);
+    return memcmp(
+        key, &container_of_const(node, struct registry_entry, node)->tag, sizeof(struct tag));
+}
+
+static struct tag tag_of(uint32_t id)
+{
+    struct tag tag = { 0 };
+    be_put32(tag.data + 1, id);
+    return tag;
+}
+
+static void write_name(const struct tag *tag, char name[UUID_TEXT_SIZE + 1])
+{
+    name[UUID_TEXT_SIZE] = 0;
+    if (tag->data[0])
+        uuid_text_write(tag->data + 1, (uint8_t *)name);
+    else
+        (void)snprintf(name, UUID_TEXT_SIZE, "%u", be_get32(tag->data + 1));
+}
+
+/* Append text to a URL, percent-encoding all but letters, digits and "-._". */
+static void write_escaped(struct out *url, struct bytes text)
+{
+    for (size_t i = 0; i < text.len; i++) {
+        uint8_t c = text.data[i], letter = c | 0x20;
+        bool plain = (letter >= 'a' && letter <= 'z') || (c >= '0' && c <= '9') || c == '-' ||
+                     c == '.' || c == '_';
+        out_printf(url, plain ? "%c" : "%%%02X", c);
+    }
+}
+
+/* Return a copy of a URL with the user and password, from `user` up to `end`, percent-encoded. What
+ * is encoded already stays as it is. */
+static char *escape_user(struct bytes url, const char *user, const char *end)
+{
+    struct out text = { 0 };
+    const char *colon = memchr(user, ':', (size_t)(end - user));
+    out_bytes(&text, url.data, (size_t)(user - (const char *)url.data));
+    for (const char *at = user; at < end; at++) {
+        if (at == colon ||
+            (*at == '%' && hex_value((uint8_t)at[1]) >= 0 && hex_value((uint8_t)at[2]) >= 0))
+            out_bytes(&text, at, 1);
+        else
+            write_escaped(&text, bytes_of(at, 1));
+    }
+    out_bytes(&text, end, (size_t)((const char *)bytes_end(url) - end));
+    char *copy = mem_strndup((const char *)text.data, text.len);
+    out_done(&text);
+    return copy;
 }
 
 int registry_create(const char *url, struct registry **ret, char *error, size_t error_size)
@@ -99,18 +154,24 @@ int registry_create(const char *url, struct registry **ret, char *error, size_t 
     while (url[len - 1] == '/')
         len--;
     struct registry *registry = mem_zalloc(1, sizeof(*registry));
-    registry->url = mem_strndup(url, len);
-    const char *user_end = strrchr(registry->url, '@');
-    host = user_end ? user_end + 1 : registry->url + (host + 3 - url);
+    const char *user = host + 3, *user_end = strrchr(user, '@'), *query = strchr(user, '?');
     /* If the '@' is in a parameter, what follows it may be the rest of a secret. */
-    const char *query = strchr(registry->url, '?');
-    if (query && query < host && memchr(query, '=', (size_t)(host - query)))
-        host = "***";
-    registry->host = mem_strndup(host, strcspn(host, "?"));
-    registry->schemas.compare = compare_ids;
+    bool in_query =
+        user_end && query && query < user_end && memchr(query, '=', (size_t)(user_end - query));
+    registry->url = escape_user(bytes_of(url, len), user, user_end && !in_query ? user_end : user);
+    host = user_end ? user_end + 1 : user;
+    size_t shown = strcspn(host, "?"), rest = (size_t)(url + len - host);
+    registry->host = in_query ? mem_strdup("***") : mem_strndup(host, shown < rest ? shown : rest);
+    registry->schemas.compare = compare_tags;
     CHECK(pthread_mutex_init(&registry->lock, NULL) == 0);
     *ret = registry;
     return 0;
+}
+
+void registry_connect_by(struct registry *registry, bool uses_proxy, struct bytes authorities)
+{
+    registry->uses_proxy = uses_proxy;
+    registry->authorities = authorities;
 }
 
 void registry_cancel_by(struct registry *registry, const atomic_bool *cancel)
@@ -140,19 +201,22 @@ void registry_destroy(struct registry *registry)
 
 /* ---- fetching -------------------------------------------------------------------------------- */
 
-/* Turn an HTTP status into an error. The body usually explains it in a member "message". */
+/* Turn an HTTP status into an error. The body usually explains it in a member "message". Only the
+ * registry's own answer, which has an "error_code", is final: a proxy sends the same statuses while
+ * it has no route. The codes for a missing subject, version or schema are 404xx. */
 static int check_code(struct fetch *fetch, long code, struct bytes body)
 {
     struct json_values values = { 0 };
-    int status = code == 404                  ? -ENOENT
-                 : code == 401 || code == 403 ? -EACCES
-                 : code == 409                ? -EEXIST
-                 : code == 422                ? -EINVAL
-                                              : -EIO;
     if (code == 200)
         return 0;
     if (json_values_read(body, &values))
         values.values = NULL;
+    int64_t own = json_member_count(values.values, "error_code", 0);
+    int status = code == 404 && own / 100 == 404 ? -ENOENT
+                 : code == 401 || code == 403    ? -EACCES
+                 : code == 409 && own            ? -EEXIST
+                 : code == 422 && own            ? -EINVAL
+                                                 : -EIO;
     struct bytes reason = json_member_text(values.values, "message");
     (void)fetch_failed(fetch, status, "the schema registry %s has answered %ld%s%.*s",
         fetch->registry->host, code, reason.len ? ": " : "",
@@ -177,6 +241,8 @@ static int fetch_json(struct fetch *fetch, const char *path, struct bytes sent, 
         .size_max = REGISTRY_RESPONSE_MAX,
         .cancel = fetch->registry->cancel,
         .body = text,
+        .uses_proxy = fetch->registry->uses_proxy,
+        .authorities = fetch->registry->authorities,
         .sent = sent,
         .sent_type = "application/vnd.schemaregistry.v1+json",
     };
@@ -196,17 +262,6 @@ static int fetch_json(struct fetch *fetch, const char *path, struct bytes sent, 
 }
 
 static int fetch_references(struct fetch *fetch, const struct json_value *schema);
-
-/* Append text to a URL path, percent-encoding all but letters, digits and "-._". */
-static void write_escaped(struct out *path, struct bytes text)
-{
-    for (size_t i = 0; i < text.len; i++) {
-        uint8_t c = text.data[i], letter = c | 0x20;
-        bool plain = (letter >= 'a' && letter <= 'z') || (c >= '0' && c <= '9') || c == '-' ||
-                     c == '.' || c == '_';
-        out_printf(path, plain ? "%c" : "%%%02X", c);
-    }
-}
 
 /* Copy a text into the arena of the fetch. */
 static struct bytes keep(struct fetch *fetch, struct bytes text)
@@ -235,7 +290,8 @@ static int fetch_reference(struct fetch *fetch, const struct json_value *json)
         (struct reference){ keep(fetch, subject), version };
     out_text(&path, "/subjects/");
     write_escaped(&path, subject);
-    out_printf(&path, "/versions/%lld", (long long)version);
+    /* Old records still need a version that was soft-deleted. */
+    out_printf(&path, "/versions/%lld?deleted=true", (long long)version);
     *out_add(&path, 1) = 0;
     int status = fetch_json(fetch, (const char *)path.data, bytes_of(NULL, 0), &text, &values);
     if (!status)
@@ -289,26 +345,26 @@ static int read_schema(
         status = protobuf_schema_parse(
             text, fetch->files, fetch->file_count, &schema->protobuf, reason, sizeof(reason));
         if (!status && !protobuf_message_by_name(schema->protobuf, NULL))
-            return fetch_failed(fetch, -EINVAL, "the schema %u has no message", schema->id);
+            return fetch_failed(fetch, -EINVAL, "the schema %s has no message", schema->name);
     } else if (bytes_equal_text(type, "JSON")) {
         schema->format = REGISTRY_JSON;
     } else {
-        return fetch_failed(fetch, -EINVAL, "the schema %u has the unknown type '%.*s'", schema->id,
-            (int)(type.len < 50 ? type.len : 50), (const char *)type.data);
+        return fetch_failed(fetch, -EINVAL, "the schema %s has the unknown type '%.*s'",
+            schema->name, (int)(type.len < 50 ? type.len : 50), (const char *)type.data);
     }
     if (status == -EINVAL)
         return fetch_failed(
-            fetch, status, "the schema %u is not understood: %s", schema->id, reason);
+            fetch, status, "the schema %s is not understood: %s", schema->name, reason);
     return status;
 }
 
 /* ---- the schemas that were fetched ----------------------------------------------------------- */
 
 /* Return a schema that was fetched before, or NULL. */
-static const struct registry_schema *find_schema(struct registry *registry, uint32_t id)
+static const struct registry_schema *find_schema(struct registry *registry, const struct tag *tag)
 {
     (void)pthread_mutex_lock(&registry->lock);
-    struct tree_node *node = tree_find(&registry->schemas, &id);
+    struct tree_node *node = tree_find(&registry->schemas, tag);
     (void)pthread_mutex_unlock(&registry->lock);
     return node ? &container_of(node, struct registry_entry, node)->schema : NULL;
 }
@@ -319,10 +375,10 @@ static const struct registry_schema *keep_schema(
     struct registry *registry, struct registry_entry *entry)
 {
     (void)pthread_mutex_lock(&registry->lock);
-    struct tree_node *node = tree_find(&registry->schemas, &entry->schema.id);
+    struct tree_node *node = tree_find(&registry->schemas, &entry->tag);
     if (!node && registry->schemas.count < REGISTRY_SCHEMAS_MAX) {
         node = &entry->node;
-        tree_insert(&registry->schemas, &entry->schema.id, node);
+        tree_insert(&registry->schemas, &entry->tag, node);
     }
     (void)pthread_mutex_unlock(&registry->lock);
     if (node != &entry->node)
@@ -344,15 +400,17 @@ static int load_http(struct fetch *fetch)
 }
 
 /* Return the schema in a response, after fetching its references. */
-static int take_schema(struct fetch *fetch, const struct json_value *json, uint32_t id,
+static int take_schema(struct fetch *fetch, const struct json_value *json, const struct tag *tag,
     const struct registry_schema **ret)
 {
-    *ret = find_schema(fetch->registry, id);
+    *ret = find_schema(fetch->registry, tag);
     int status = *ret ? 0 : fetch_references(fetch, json);
     if (status || *ret)
         return status;
     struct registry_entry *entry = mem_zalloc(1, sizeof(*entry));
-    entry->schema.id = id;
+    entry->tag = *tag;
+    entry->schema.id = tag->data[0] ? 0 : be_get32(tag->data + 1);
+    write_name(tag, entry->schema.name);
     status = read_schema(fetch, json, &entry->schema);
     if (status) {
         free_entry(entry);
@@ -360,21 +418,23 @@ static int take_schema(struct fetch *fetch, const struct json_value *json, uint3
     }
     *ret = keep_schema(fetch->registry, entry);
     if (!*ret)
-        return fetch_failed(fetch, -EINVAL, "there are more than %d schemas", REGISTRY_SCHEMAS_MAX);
+        return fetch_failed(fetch, -ENOSPC, "there are more than %d schemas", REGISTRY_SCHEMAS_MAX);
     return 0;
 }
 
-static int fetch_schema(struct fetch *fetch, uint32_t id, const struct registry_schema **ret)
+static int fetch_schema(
+    struct fetch *fetch, const struct tag *tag, const struct registry_schema **ret)
 {
     struct json_values values = { 0 };
     struct out text = { 0 };
-    char path[40];
+    char path[80], name[UUID_TEXT_SIZE + 1];
     int status = load_http(fetch);
-    (void)snprintf(path, sizeof(path), "/schemas/ids/%u", id);
+    write_name(tag, name);
+    (void)snprintf(path, sizeof(path), "/schemas/%s/%s", tag->data[0] ? "guids" : "ids", name);
     if (!status)
         status = fetch_json(fetch, path, bytes_of(NULL, 0), &text, &values);
     if (!status)
-        status = take_schema(fetch, values.values, id, ret);
+        status = take_schema(fetch, values.values, tag, ret);
     json_values_done(&values);
     out_done(&text);
     return status;
@@ -390,14 +450,16 @@ static struct fetch begin_fetch(struct registry *registry, char *error, size_t e
 }
 
 /* Return the error of a schema that could not be fetched a moment ago, or 0. */
-static int recent_failure(struct registry *registry, uint32_t id, char *error, size_t error_size)
+static int recent_failure(
+    struct registry *registry, const struct tag *tag, char *error, size_t error_size)
 {
     struct clock clock = clock_real();
-    struct failure *failure = &registry->failures[id % FAILURES];
+    struct failure *failure = &registry->failures[tag->data[4] % FAILURES];
     int64_t now_ns = clock_monotonic_ns(&clock);
     int status = 0;
     (void)pthread_mutex_lock(&registry->lock);
-    if (failure->status && failure->id == id && now_ns < failure->until_ns) {
+    if (failure->status && !memcmp(&failure->tag, tag, sizeof(*tag)) &&
+        now_ns < failure->until_ns) {
         status = failure->status;
         (void)snprintf(error, error_size, "%s", failure->error);
     }
@@ -405,39 +467,50 @@ static int recent_failure(struct registry *registry, uint32_t id, char *error, s
     return status;
 }
 
-static void remember_failure(struct registry *registry, uint32_t id, int status, const char *error)
+static void remember_failure(
+    struct registry *registry, const struct tag *tag, int status, const char *error)
 {
     struct clock clock = clock_real();
-    struct failure *failure = &registry->failures[id % FAILURES];
+    struct failure *failure = &registry->failures[tag->data[4] % FAILURES];
     int64_t now_ns = clock_monotonic_ns(&clock);
     (void)pthread_mutex_lock(&registry->lock);
-    failure->id = id;
+    failure->tag = *tag;
     failure->status = status;
     failure->until_ns = clock_after_ms(now_ns, FAILURE_MS);
     (void)snprintf(failure->error, sizeof(failure->error), "%s", error);
     (void)pthread_mutex_unlock(&registry->lock);
 }
 
-int registry_schema(struct registry *registry, uint32_t id, const struct registry_schema **ret,
+int registry_tagged(struct registry *registry, struct bytes tag, const struct registry_schema **ret,
     char *error, size_t error_size)
 {
     char reason[ERROR_SIZE] = "out of memory";
-    const struct registry_schema *schema = find_schema(registry, id);
-    int status = schema ? 0 : recent_failure(registry, id, error, error_size);
+    struct tag key = { 0 };
+    CHECK(tag.len <= sizeof(key.data));
+    memcpy(key.data, tag.data, tag.len);
+    const struct registry_schema *schema = find_schema(registry, &key);
+    int status = schema ? 0 : recent_failure(registry, &key, error, error_size);
     if (status)
         return status;
     if (!schema) {
         struct fetch fetch = begin_fetch(registry, reason, sizeof(reason));
-        status = fetch_schema(&fetch, id, &schema);
+        status = fetch_schema(&fetch, &key, &schema);
         arena_done(&fetch.arena);
     }
     if (status) {
-        remember_failure(registry, id, status, reason);
+        remember_failure(registry, &key, status, reason);
         (void)snprintf(error, error_size, "%s", reason);
         return status;
     }
     *ret = schema;
     return 0;
+}
+
+int registry_schema(struct registry *registry, uint32_t id, const struct registry_schema **ret,
+    char *error, size_t error_size)
+{
+    struct tag tag = tag_of(id);
+    return registry_tagged(registry, bytes_of(tag.data, sizeof(tag.data)), ret, error, error_size);
 }
 
 /* ---- subjects -------------------------------------------------------------------------------- */
@@ -464,7 +537,7 @@ static int fetch_subject(struct fetch *fetch, struct bytes subject, const char *
 }
 
 int registry_newest(struct registry *registry, struct bytes subject,
-    const struct registry_schema **ret, char *error, size_t error_size)
+    const struct registry_schema **ret, int64_t *ret_version, char *error, size_t error_size)
 {
     struct fetch fetch = begin_fetch(registry, error, error_size);
     struct json_values values = { 0 };
@@ -472,8 +545,11 @@ int registry_newest(struct registry *registry, struct bytes subject,
     int64_t id;
     (void)snprintf(error, error_size, "out of memory");
     int status = fetch_subject(&fetch, subject, "/latest", bytes_of(NULL, 0), &text, &values, &id);
+    struct tag tag = tag_of((uint32_t)id);
+    if (!status && ret_version)
+        *ret_version = json_member_count(values.values, "version", 1);
     if (!status)
-        status = take_schema(&fetch, values.values, (uint32_t)id, ret);
+        status = take_schema(&fetch, values.values, &tag, ret);
     json_values_done(&values);
     out_done(&text);
     arena_done(&fetch.arena);
@@ -489,8 +565,9 @@ int registry_register(struct registry *registry, struct bytes subject, enum regi
     int64_t id;
     (void)snprintf(error, error_size, "out of memory");
     /* Old registries support only Avro, without the member "schemaType". */
-    out_text(&sent,
-        format == REGISTRY_PROTOBUF ? "{\"schemaType\":\"PROTOBUF\",\"schema\":" : "{\"schema\":");
+    out_text(&sent, format == REGISTRY_PROTOBUF ? "{\"schemaType\":\"PROTOBUF\",\"schema\":"
+                    : format == REGISTRY_JSON   ? "{\"schemaType\":\"JSON\",\"schema\":"
+                                                : "{\"schema\":");
     json_write_string(&sent, text);
     out_text(&sent, "}");
     int status =

@@ -1,14 +1,20 @@
-/* Converts framed records. See registry.h. */
-#include <errno.h>
-#include <stdio.h>
-
+/* Reads and writes the frames of records. See registry.h. */
 #include "processors/remote/registry.h"
 #include "protocol/base/varint.h"
-#include "protocol/formats/avro/avro.h"
 #include "protocol/formats/output.h"
 #include "protocol/formats/protobuf/protobuf.h"
 
 enum { FRAME_SIZE = 5 };
+
+bool registry_split(struct bytes data, struct bytes *ret_tag, struct bytes *ret_rest)
+{
+    size_t size = data.len && data.data[0] ? REGISTRY_TAG_MAX : FRAME_SIZE;
+    if (data.len < size || data.data[0] > 1)
+        return false;
+    *ret_tag = bytes_of(data.data, size);
+    *ret_rest = bytes_of(data.data + size, data.len - size);
+    return true;
+}
 
 bool registry_frame(struct bytes data, uint32_t *ret_id, struct bytes *ret_rest)
 {
@@ -33,32 +39,6 @@ const struct protobuf_message *registry_read_place(
     }
     *data = bytes_of(at, (size_t)(end - at));
     return protobuf_message_by_indexes(schema, indexes, count ? (size_t)count : 1);
-}
-
-int registry_to_json(
-    struct registry *registry, struct bytes data, struct out *json, char *error, size_t error_size)
-{
-    const struct registry_schema *schema;
-    uint32_t id;
-    if (!registry_frame(data, &id, &data)) {
-        (void)snprintf(error, error_size, "the record does not begin with a schema id");
-        return -EBADMSG;
-    }
-    int status = registry_schema(registry, id, &schema, error, error_size);
-    if (status)
-        return status;
-    if (schema->format == REGISTRY_AVRO) {
-        status = avro_to_json(schema->avro, data, json);
-    } else if (schema->format == REGISTRY_PROTOBUF) {
-        const struct protobuf_message *message = registry_read_place(schema->protobuf, &data);
-        status = message ? protobuf_to_json(message, data, json) : -EBADMSG;
-    } else {
-        struct output to = output_to(json);
-        status = output_bytes(&to, data) ? 0 : output_status(&to);
-    }
-    if (status == -EBADMSG)
-        (void)snprintf(error, error_size, "the record does not fit the schema %u", id);
-    return status;
 }
 
 /* Append the message indexes, as registry_read_place reads them. */

@@ -12,8 +12,9 @@
 
 enum {
     COLUMNS_LEN_MAX = 1 << 20,
-    COLUMNS_DEPTH_MAX = 24,          /* levels of nesting; deeper types become VARCHAR */
-    COLUMNS_DECIMAL_DIGITS_MAX = 18, /* decimals with more digits become VARCHAR */
+    COLUMNS_DEPTH_MAX = 24,  /* levels of nesting; deeper types become VARCHAR */
+    COLUMNS_DIGITS_MAX = 38, /* of a DECIMAL */
+    COLUMNS_NARROW_DIGITS_MAX = 18,
 };
 
 /* A type that is being described. `parent` is the type that contains it. */
@@ -27,6 +28,7 @@ struct columns {
     size_t len_max;
     const struct columns_type *types;
     int depth;
+    bool narrow; /* see avro_columns */
 };
 
 /* Begin to describe a record, array or map. Returns false if the caller must write VARCHAR. */

@@ -440,6 +440,8 @@ static bool read_row(struct sql_rows *rows, const struct record_view *view)
     uint32_t headers = read_headers(rows, view);
     const struct sql_record record = { view->key, view->value, view->timestamp, view->offset,
         (int32_t)rows->partition, headers, rows->headers };
+    if (sql_reader_skips(&rows->reader, &record))
+        return false;
     sql_scratch_reset(rows->scratch);
     if (sql_reader_read(&rows->reader, &record, rows->scratch))
         return true;

@@ -72,6 +72,9 @@ static void parse_column_def(struct sql_parser *parser, struct sql_statement *st
     if (parse_word(parser, "as")) {
         column.expr = parse_expr(parser);
     } else {
+        column.four_bytes =
+            parse_sees_word(parser, 0, "int") || parse_sees_word(parser, 0, "integer") ||
+            parse_sees_word(parser, 0, "float") || parse_sees_word(parser, 0, "real");
         column.type = parse_type(parser);
         if (parse_word(parser, "header")) {
             parse_need_sign(parser, "(");

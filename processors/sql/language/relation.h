@@ -9,6 +9,8 @@
 
 #include "processors/sql/language/syntax.h"
 
+struct sql_prepared;
+
 enum sql_relation_kind {
     RELATION_STREAM, /* each record of the topic is a row */
     RELATION_TABLE,  /* the newest record of each key is a row; a null value deletes it */
@@ -16,7 +18,14 @@ enum sql_relation_kind {
     RELATION_FILE,
 };
 
-enum sql_format { FORMAT_JSON, FORMAT_DELIMITED, FORMAT_RAW, FORMAT_AVRO, FORMAT_PROTOBUF };
+enum sql_format {
+    FORMAT_JSON,
+    FORMAT_DELIMITED,
+    FORMAT_RAW,
+    FORMAT_AVRO,
+    FORMAT_PROTOBUF,
+    FORMAT_KAFKA, /* one column, as Kafka's serializers write it: numbers are big-endian */
+};
 /* Return the name of a format as it stands in a sentence. */
 const char *sql_format_description(enum sql_format format);
 
@@ -27,13 +36,17 @@ enum sql_framing {
     FRAMING_ALWAYS,
 };
 
-/* The schema of FORMAT_AVRO and FORMAT_PROTOBUF. All threads can use it. */
+/* The schema of FORMAT_AVRO, FORMAT_PROTOBUF and framed JSON. All threads can use it. */
 struct sql_schema {
-    struct bytes text;    /* the schema; null: the registry has each record's schema */
-    struct bytes message; /* the name of a Protobuf message; null: the first one */
-    struct bytes url;     /* of the registry, or null */
+    struct bytes text;        /* the schema; null: the registry has each record's schema */
+    struct bytes message;     /* the name of a Protobuf message; null: the first one */
+    struct bytes url;         /* of the registry, or null */
+    struct bytes authorities; /* certificates to trust for the registry, or null */
     enum sql_framing framing;
-    int64_t id;                          /* the only schema id that is read and written; -1: none */
+    bool no_presence;  /* in a Protobuf schema that follows from columns, no field is optional */
+    bool optional;     /* of keys: they are text unless they or the registry have a schema */
+    int64_t reader_id; /* the id of the schema that the columns came from; -1: none */
+    int64_t id;        /* the only schema id that is read and written; -1: none */
     struct avro_schema *avro;            /* `text` parsed, for FORMAT_AVRO */
     struct protobuf_schema *protobuf;    /* `text` parsed, for FORMAT_PROTOBUF */
     const struct protobuf_message *type; /* the chosen message of `protobuf` */
@@ -63,6 +76,13 @@ struct sql_relation {
     uint8_t delimiter; /* of FORMAT_DELIMITED */
     bool json_key;     /* the key of a record is JSON, not text */
     bool key_in_value; /* the value repeats the key columns, and they are read from it */
+    bool no_key;       /* the keys of written records are null */
+    bool unwrapped;    /* the value is that of the only column, not an object or record around it */
+    struct bytes key_format; /* as the statement names it */
+    /* If the keys are neither text nor JSON: a relation whose values are these keys, and whose
+     * columns are the key columns. It has `is_key`. Otherwise NULL. */
+    const struct sql_relation *key;
+    bool is_key;
     struct sql_schema schema;
     enum sql_misfit on_error;
     struct sql_column *columns;               /* the declared ones, then those of enum sql_pseudo */
@@ -101,6 +121,21 @@ static inline size_t sql_value_columns(const struct sql_relation *relation)
     return count;
 }
 
+/* Return the index of the first column that is a part of the value. There must be one. */
+static inline size_t sql_first_value_column(const struct sql_relation *relation)
+{
+    size_t column = 0;
+    while (!sql_column_in_value(relation, column))
+        column++;
+    return column;
+}
+
+/* Return "key" or "value": the part of the records that the relation's values are. */
+static inline const char *sql_side_name(const struct sql_relation *relation)
+{
+    return relation->is_key ? "key" : "value";
+}
+
 /* The columns that a window adds, after all others. `*` contains the first two. */
 enum { WINDOW_START, WINDOW_END, WINDOW_TIME, WINDOW_COLUMNS };
 
@@ -116,6 +151,11 @@ static inline size_t sql_from_width(const struct sql_from *from)
 const struct sql_relation *sql_declare(
     struct arena *arena, const struct sql_statement *statement, struct sql_error *error);
 void sql_relation_done(const struct sql_relation *relation);
+/* Return a bound query that selects one column of a relation, also after an error. */
+const struct sql_query *sql_select_column(struct arena *arena, const struct sql_relation *relation,
+    size_t column, struct sql_prepared *prepared, struct sql_error *error);
+/* Make relation->columns from its definitions, and add the pseudo columns. */
+void sql_declare_columns(struct arena *arena, struct sql_relation *relation);
 /* Read the schema of a relation whose format is already set. If the statement declares no value
  * columns, derive them from the schema. For FORMAT_AVRO without a schema, derive a schema from the
  * columns. See relation_schema.c. */
@@ -124,13 +164,27 @@ void sql_declare_schema(struct arena *arena, const struct sql_statement *stateme
 /* Set the topic, the format and the schema of a relation from the properties of a statement. */
 void sql_declare_format(
     struct sql_relation *relation, const struct sql_statement *statement, struct sql_error *error);
-/* Create the client for the registry at `url`. relation_schema.c */
-void sql_open_registry(struct sql_schema *schema, struct sql_place place, struct sql_error *error);
-/* Return a statement that declares the fields of schema->avro or schema->type as columns. Returns
+/* Check that the format can have the relation's value columns. relation_format.c */
+void sql_check_format(const struct sql_relation *relation, const struct sql_statement *statement,
+    struct sql_error *error);
+/* Return a relation without columns that has the format of the keys. */
+struct sql_relation sql_key_format(const struct sql_relation *relation,
+    const struct sql_statement *statement, struct sql_error *error);
+/* Set relation->key if the keys need it. */
+void sql_declare_key(struct arena *arena, const struct sql_statement *statement,
+    struct sql_relation *relation, struct sql_error *error);
+/* Create the client for the relation's registry. relation_schema.c */
+void sql_open_registry(
+    struct sql_relation *relation, struct sql_place place, struct sql_error *error);
+/* Return a statement that declares the fields of schema->avro or schema->type as columns of the
+ * relation. A schema that is not wrapped gives one column, rowval or rowkey as in ksqlDB. Returns
  * NULL on an error. See relation_schema.c. */
-const struct sql_statement *sql_schema_columns(struct arena *arena, const struct sql_schema *schema,
-    struct sql_place place, struct sql_error *error);
-/* Append an Avro or Protobuf schema for the relation's value columns, depending on its format. See
+const struct sql_statement *sql_schema_columns(struct arena *arena,
+    const struct sql_relation *relation, const struct sql_schema *schema, struct sql_place place,
+    struct sql_error *error);
+/* Return whether the whole of an Avro schema is the relation's only column. */
+bool sql_schema_is_bare(const struct sql_relation *relation, const struct avro_schema *schema);
+/* Append an Avro, Protobuf or JSON schema for the relation's value columns, depending on its format. See
  * schema_text.c. */
 void sql_schema_write(struct out *out, const struct sql_relation *relation, struct sql_place place,
     struct sql_error *error);
@@ -140,12 +194,16 @@ const struct sql_relation *sql_declare_topic(struct arena *arena, struct bytes t
 const struct sql_relation *sql_declare_list(struct arena *arena, struct bytes name);
 /* Return a property of a statement, or null. */
 struct bytes sql_property(const struct sql_statement *statement, const char *key);
+/* Return whether a property has one of the values in a list such as "avro, protobuf". */
+bool sql_property_is(const struct sql_statement *statement, const char *key, const char *values);
+/* Return whether the values that a query writes are one column, without its key columns. */
+bool sql_writes_bare_value(const struct sql_statement *statement);
 /* Return whether the property with this key names the topic: topic or kafka_topic. */
 bool sql_names_topic(struct bytes key);
 /* Append the properties of CREATE ... AS SELECT that describe the output format, such as format =
  * 'avro', schema = '...'. They go into the declaration of the query's result. */
 void sql_write_format(struct out *out, const struct sql_statement *statement);
-/* Check that the statement has only known properties, and that their values are valid. */
+/* Check that the statement has only known properties, and each valid and with an effect. */
 void sql_check_properties(const struct sql_statement *statement, struct sql_error *error);
 
 #endif

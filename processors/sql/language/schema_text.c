@@ -10,17 +10,21 @@
  * | DOUBLE | double | double |
  * | DECIMAL | decimal (bytes) | string |
  * | TIMESTAMP | timestamp-millis | google.protobuf.Timestamp |
+ * | DATE, TIME | date, time-millis | string |
  * | ARRAY, MAP, STRUCT | array, map, record | repeated, map, message |
  */
 #include <stdio.h>
 
 #include "processors/sql/language/relation.h"
+#include "protocol/formats/json/json_write.h"
 
 struct schema_writer {
     struct out *text;
     uint32_t structs;    /* number of structs written; each needs a unique name */
     struct bytes name;   /* the first name that schemas do not allow; null: none */
     struct bytes nested; /* the first column that Protobuf can't have; null: none */
+    bool no_presence;    /* see struct sql_schema */
+    struct bytes own;    /* the first field whose type ksqlDB writes in another way; null: none */
 };
 
 /* Return whether Avro and Protobuf allow a name. */
@@ -101,7 +105,12 @@ static void write_field(struct schema_writer *writer, struct bytes name, struct 
 
 static void write_avro(struct schema_writer *writer, const struct sql_relation *relation)
 {
-    out_text(writer->text, "{\"type\":\"record\",\"name\":\"value\",\"fields\":[");
+    if (relation->unwrapped && sql_value_columns(relation)) {
+        write_type(writer, relation->definitions[sql_first_value_column(relation)].type);
+        return;
+    }
+    out_printf(
+        writer->text, "{\"type\":\"record\",\"name\":\"%s\",\"fields\":[", sql_side_name(relation));
     size_t before = writer->text->len;
     for (size_t i = 0; i < relation->column_count; i++) {
         if (!sql_column_in_value(relation, i))
@@ -152,8 +161,14 @@ static void write_line(
     check_name(writer, name);
     if ((item.kind == SQL_ARRAY || item.kind == SQL_MAP) && !writer->nested.data)
         writer->nested = bytes_or_empty(name);
+    if (writer->no_presence && !writer->own.data &&
+        (item.kind == SQL_DECIMAL || item.kind == SQL_DATE || item.kind == SQL_TIME))
+        writer->own = bytes_or_empty(name);
     uint32_t message = write_message(writer, item);
-    out_text(writer->text, list ? "repeated " : map ? "map<string, " : "optional ");
+    out_text(writer->text, list                  ? "repeated "
+                           : map                 ? "map<string, "
+                           : writer->no_presence ? ""
+                                                 : "optional ");
     if (message)
         out_printf(writer->text, "Struct%u", message);
     else
@@ -165,8 +180,10 @@ static void write_line(
 static void write_protobuf(struct schema_writer *writer, const struct sql_relation *relation)
 {
     uint32_t number = 0;
-    out_text(writer->text, "syntax = \"proto3\";\nimport \"google/protobuf/timestamp.proto\";\n"
-                           "message Value {\n");
+    out_printf(writer->text,
+        "syntax = \"proto3\";\nimport \"google/protobuf/timestamp.proto\";\n"
+        "message %s {\n",
+        relation->is_key ? "Key" : "Value");
     for (size_t i = 0; i < relation->column_count; i++) {
         if (sql_column_in_value(relation, i))
             write_line(
@@ -175,12 +192,69 @@ static void write_protobuf(struct schema_writer *writer, const struct sql_relati
     out_text(writer->text, "}\n");
 }
 
+/* ---- JSON ------------------------------------------------------------------------------------ */
+
+static void write_json_type(struct out *text, struct sql_type type);
+
+static void write_property(struct out *text, struct bytes name, struct sql_type type)
+{
+    out_text(text, text->data[text->len - 1] == '{' ? "" : ",");
+    json_write_string(text, name);
+    out_text(text, ":");
+    write_json_type(text, type);
+}
+
+static void write_json_type(struct out *text, struct sql_type type)
+{
+    static const char *const names[SQL_KINDS] = { [SQL_BOOLEAN] = "boolean",
+        [SQL_BIGINT] = "integer",
+        [SQL_INTERVAL] = "integer",
+        [SQL_DECIMAL] = "number",
+        [SQL_DOUBLE] = "number",
+        [SQL_ARRAY] = "array",
+        [SQL_MAP] = "object",
+        [SQL_STRUCT] = "object" };
+    out_printf(text, "{\"type\":[\"null\",\"%s\"]", names[type.kind] ? names[type.kind] : "string");
+    if (type.kind == SQL_STRUCT) {
+        out_text(text, ",\"properties\":{");
+        for (size_t i = 0; i < type.nested->count; i++)
+            write_property(text, type.nested->fields[i].name, type.nested->fields[i].type);
+        out_text(text, "},\"additionalProperties\":false");
+    } else if (sql_is_nested(type)) {
+        out_text(text, type.kind == SQL_ARRAY ? ",\"items\":" : ",\"additionalProperties\":");
+        write_json_type(text, type.nested->fields[0].type);
+    }
+    out_text(text, "}");
+}
+
+/* Write a JSON Schema. It allows no other members, so that a version can add one. */
+static void write_json(struct out *text, const struct sql_relation *relation)
+{
+    if (relation->unwrapped) {
+        write_json_type(text, relation->definitions[sql_first_value_column(relation)].type);
+        return;
+    }
+    out_text(text, "{\"type\":\"object\",\"properties\":{");
+    for (size_t i = 0; i < relation->column_count; i++) {
+        if (sql_column_in_value(relation, i))
+            write_property(text, relation->definitions[i].name, relation->definitions[i].type);
+    }
+    out_text(text, "},\"additionalProperties\":false}");
+}
+
 void sql_schema_write(struct out *out, const struct sql_relation *relation, struct sql_place place,
     struct sql_error *error)
 {
-    struct schema_writer writer = { .text = out };
+    struct schema_writer writer = { .text = out, .no_presence = relation->schema.no_presence };
     bool protobuf = relation->format == FORMAT_PROTOBUF;
-    (protobuf ? write_protobuf : write_avro)(&writer, relation);
+    if (relation->format == FORMAT_JSON)
+        write_json(out, relation);
+    else
+        (protobuf ? write_protobuf : write_avro)(&writer, relation);
+    if (writer.own.data)
+        sql_fail(error, place.at, place.end,
+            "Protobuf has no type for %.*s: give the text of a .proto file in the property schema",
+            (int)writer.own.len, (const char *)writer.own.data);
     if (writer.name.data)
         sql_fail(error, place.at, place.end,
             "%s allows only letters, digits and _ in names, so not '%.*s': give it another name",

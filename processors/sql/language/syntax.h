@@ -325,6 +325,7 @@ struct sql_column_def {
     struct sql_place place;
     struct sql_type type;
     bool key;              /* KEY or PRIMARY KEY: it comes from the record's key */
+    bool four_bytes;       /* its type was written as INT or FLOAT, which matters to FORMAT_KAFKA */
     struct bytes header;   /* HEADER('name'): the header that it comes from; or null */
     struct sql_expr *expr; /* name AS expr: computed; or NULL */
 };

@@ -46,7 +46,7 @@ static uint32_t find_column(const struct sql_relation *relation, struct bytes na
                        : i;
     }
     if (word_same(relation->columns[key].name, name))
-        return relation->key_count ? UINT32_MAX : key;
+        return relation->key_count || relation->no_key ? UINT32_MAX : key;
     return word_same(relation->columns[ts].name, name) ? ts : UINT32_MAX;
 }
 
@@ -112,7 +112,12 @@ static bool write_key(struct inserting *inserting, struct sql_place place, struc
     }
     if (!count && !value_is_null(inserting->values[plain]))
         *ret = value_bytes(inserting->values[plain]);
-    else if (count && sql_write_key(&inserting->key, columns, values, count, relation->json_key))
+    char error[200] = "out of memory";
+    struct sql_row key = { columns, values, count };
+    int r = count ? sql_encode_key(relation, key, &inserting->key, error, sizeof(error)) : 1;
+    if (r < 0)
+        return refuse(inserting, place, error);
+    if (r == 0)
         *ret = bytes_or_empty(bytes_of(inserting->key.data, inserting->key.len));
     return relation->kind != RELATION_TABLE || ret->data ||
            refuse(inserting, place, "the primary key of a table can't be NULL");

@@ -51,8 +51,9 @@ bool live_lookup_key(struct live_task *task, const struct live_part *part)
         columns[count++] = relation->columns[i];
     }
     task->key.len = 0;
-    (void)sql_write_key(&task->key, columns, values, count, relation->json_key);
-    return complete;
+    char ignored[200]; /* no row has a key that its format can't hold */
+    struct sql_row key = { columns, values, count };
+    return sql_encode_key(relation, key, &task->key, ignored, sizeof(ignored)) == 0 && complete;
 }
 
 /* Continue with the row of a table, as it is at the time of the record. */

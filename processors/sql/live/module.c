@@ -6,6 +6,7 @@
 
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/words.h"
+#include "processors/sql/live/properties.h"
 #include "processors/sql/live/query.h"
 #include "processors/sql/live/rebuild.h"
 #include "processors/sql/live/shape.h"
@@ -182,6 +183,7 @@ static void add_output(struct maker *maker)
         .partitions = (int32_t)(count.i > 10000 ? 10000 : count.i) };
     outputs[0] = output;
     maker->processor->outputs = outputs;
+    live_check_key_format(maker->query, maker->error);
     if (relation)
         (void)sql_encoder_check(
             relation, query->columns, query->column_count, statement->name_place, maker->error);

@@ -7,6 +7,7 @@
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/window.h"
 #include "processors/sql/language/words.h"
+#include "processors/sql/rows/reader.h"
 #include "processors/sql/rows/writer.h"
 
 struct planner {
@@ -307,7 +308,12 @@ static void plan_keys(struct planner *planner)
     }
     for (size_t i = 0; i < query->partition_count; i++)
         add_key(planner, query->partition[i], query->partition[i]);
-    if (plan->retracts && plan->sink == SINK_ROWS)
+    const struct sql_statement *statement = plan->statement;
+    bool converts =
+        !statement->dialect_7 && !plan->key_count &&
+        !sql_property_is(statement, "key_format", "none") &&
+        (sql_property(statement, "key_format").data || sql_writes_bare_value(statement));
+    if ((plan->retracts || converts) && plan->sink == SINK_ROWS)
         keep_primary_key(planner);
     /* The key needs only one column of the window, preferably window_start. */
     size_t window_group = query->group_count;
@@ -362,7 +368,8 @@ static bool plan_order(struct planner *planner)
 bool live_reads_headers(const struct sql_from *from)
 {
     const struct sql_relation *relation = from->relation;
-    bool headers = from->used[sql_pseudo_column(relation, PSEUDO_HEADERS)];
+    bool headers = from->used[sql_pseudo_column(relation, PSEUDO_HEADERS)] ||
+                   (relation->kind == RELATION_STREAM && sql_headers_name_schemas(relation));
     for (size_t i = 0; i < relation->column_count; i++)
         headers |= from->used[i] && relation->definitions[i].header.data;
     return headers;

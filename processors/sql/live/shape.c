@@ -167,6 +167,8 @@ void live_shape_write(struct out *out, const struct live_query *query)
         struct bytes value = bytes_or_empty(sql_property(plan->statement, formats[i]));
         out_printf(out, "%llx ", (unsigned long long)XXH3_64bits(value.data, value.len));
     }
+    if (query->output && query->output->key && plan->statement->kind == STATEMENT_CREATE_AS)
+        out_printf(out, "keys %d", (int)query->output->key->format);
     out_text(out, "\nFROM\t");
     if (query->stages) {
         write_stages(out, query);

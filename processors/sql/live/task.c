@@ -6,9 +6,11 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "processors/sql/live/properties.h"
 #include "processors/sql/live/shape.h"
 #include "processors/sql/live/stages/stages.h"
 #include "processors/sql/rows/writer.h"
+#include "processors/sql/rows/written.h"
 #include "protocol/base/mem.h"
 #include "protocol/formats/json/json.h"
 
@@ -71,6 +73,14 @@ int live_create(mr_task *t)
     t->self = task;
     char error[200] = "";
     int status = sql_encoder_open(task->encoder, error, sizeof(error));
+    task->stamp = live_stamp_create(query);
+    if (!status && query->stages)
+        status = stages_check_lookups(query->stages, error, sizeof(error));
+    for (size_t i = 1; i < query->part_count && !status; i++) {
+        const struct sql_relation *relation = query->parts[i].from->relation;
+        if (relation && relation->kind == RELATION_TABLE)
+            status = sql_check_lookups(relation, error, sizeof(error));
+    }
     if (status)
         return t->h->fail(t, status == -EEXIST || status == -EINVAL ? MR_FATAL : MR_RETRY, error);
     return MR_OK;
@@ -84,6 +94,7 @@ void live_destroy(mr_task *t)
     stages_destroy(task->stages);
     sql_encoder_destroy(task->encoder);
     sql_frame_done(&task->frame);
+    live_stamp_destroy(task->stamp);
     mem_free(task->groups);
     mem_free(task->aggregates);
     mem_free(task->results);
@@ -157,17 +168,16 @@ static bool write_key(struct live_task *task, int64_t rank)
     struct sql_value values[SQL_KEY_COLUMNS_MAX];
     struct sql_column columns[SQL_KEY_COLUMNS_MAX];
     size_t count = plan->key_count;
-    bool json = task->query->output && task->query->output->json_key;
     task->key.len = 0;
     for (size_t i = 0; i < count; i++)
         values[i] = sql_run(plan->keys[i], &task->frame);
     if (!rank)
-        return sql_write_key(&task->key, plan->key_columns, values, count, json);
+        return live_encode_key(task, (struct sql_row){ plan->key_columns, values, count });
     if (count)
         memcpy(columns, plan->key_columns, count * sizeof(*columns));
     columns[count] = plan->query->columns[plan->top.item];
     values[count++] = value_int(rank);
-    return sql_write_key(&task->key, columns, values, count, json);
+    return live_encode_key(task, (struct sql_row){ columns, values, count });
 }
 
 /* Return whether the query writes a table, whose records must have keys. */
@@ -206,8 +216,13 @@ bool live_format(struct live_task *task, int64_t rank, bool deletes, bool *ret_h
         results[i] = sql_run(query->outputs[i], &task->frame);
     if (deletes) /* only the key must be valid */
         task->frame.failed = false;
-    bool has_key =
-        plan->key_count || rank || plan->sink != SINK_ROWS ? write_key(task, rank) : copy_key(task);
+    bool has_key = false;
+    if (!(task->query->output && task->query->output->no_key) &&
+        !live_key_from_row(task, results, &has_key))
+        has_key = plan->key_count || rank || plan->sink != SINK_ROWS ? write_key(task, rank)
+                                                                     : copy_key(task);
+    if (task->stamp && !deletes && !task->frame.failed)
+        live_stamp_row(task, results);
     if (task->frame.failed)
         return false;
     if (!has_key && writes_table(task->query)) {
@@ -237,7 +252,9 @@ void live_emit(struct live_task *task, const struct out *key, const struct out *
         out.key = live_buf(key);
     if (value && !task->null_value)
         out.value = live_buf(value);
-    out.flags = ts == INT64_MIN ? 0 : MR_OUT_TS;
+    if (value && task->stamp)
+        out.ts = task->stamp_ms;
+    out.flags = out.ts == INT64_MIN ? 0 : MR_OUT_TS;
     (void)task->task->h->emit(task->task, &out); /* the engine remembers a failure */
 }
 
@@ -318,6 +335,20 @@ static int set_time(struct live_task *task, size_t part)
     return MR_OK;
 }
 
+/* Pass a tombstone of a stream on if the query is a plain projection, as ksqlDB does. */
+static int pass_tombstone(struct live_task *task)
+{
+    const struct live_plan *plan = &task->query->plan;
+    bool has_key;
+    if (plan->sink != SINK_ROWS || task->query->part_count > 1 || plan->query->where)
+        return MR_OK;
+    live_compute(task);
+    if (live_format(task, 0, true, &has_key) && has_key)
+        live_emit(task, &task->key, NULL, INT64_MIN);
+    task->frame.failed = false;
+    return MR_OK;
+}
+
 /* Process a record of the first relation, or of a stream that is joined to it. */
 static int take_row(struct live_task *task, const struct sql_record *record, size_t part)
 {
@@ -326,6 +357,8 @@ static int take_row(struct live_task *task, const struct sql_record *record, siz
     sql_scratch_reset(&task->frame.scratch);
     if (!sql_reader_read(reader, record, &task->frame.scratch))
         return live_unread(task, reader);
+    if (sql_reader_skips(reader, record))
+        return pass_tombstone(task);
     task->row_ts = INT64_MIN;
     int verdict = set_time(task, part);
     if (verdict != MR_OK)

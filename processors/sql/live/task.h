@@ -101,6 +101,8 @@ struct live_task {
     bool removes;       /* the current row is retracted, not added */
     struct sql_value *groups, *aggregates, *results, *outer_results;
     struct sql_encoder *encoder;
+    struct live_stamp *stamp; /* see properties.h; or NULL */
+    int64_t stamp_ms;
     struct out key, value, accumulator;
     bool null_value; /* emit null instead of `value` */
 };

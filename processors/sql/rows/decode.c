@@ -5,108 +5,197 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "processors/remote/registry.h"
+#include "processors/sql/rows/written.h"
+#include "protocol/base/mem.h"
 #include "protocol/formats/avro/avro.h"
 #include "protocol/formats/protobuf/protobuf.h"
 
-PRINTF_LIKE(3, 4)
-static int misfit(char *error, size_t size, const char *format, ...)
+struct decoding {
+    struct sql_decoder *decoder;
+    const struct sql_schema *schema;
+    struct bytes tag, data;
+    struct bytes *place; /* what begins with the indexes of the Protobuf message */
+    char *error;
+    size_t error_size;
+};
+
+void sql_decoder_done(struct sql_decoder *decoder)
 {
+    datums_done(&decoder->datums);
+}
+
+/* Write a message that begins with "the value" or "the key". Returns -EBADMSG. */
+PRINTF_LIKE(2, 3)
+static int misfit(const struct decoding *decoding, const char *format, ...)
+{
+    char text[200];
     va_list args;
     va_start(args, format);
-    (void)vsnprintf(error, size, format, args);
+    (void)vsnprintf(text, sizeof(text), format, args);
     va_end(args);
+    (void)snprintf(decoding->error, decoding->error_size, "the %s %s",
+        sql_side_name(decoding->decoder->relation), text);
     return -EBADMSG;
 }
 
-/* Append a value whose schema the registry has. */
-static int decode_registered(
-    const struct sql_schema *schema, struct bytes value, struct out *json, char *error, size_t size)
-{
-    size_t from = json->len;
-    out_text(json, "{");
-    int status = schema->avro ? avro_defaults_to_json(schema->avro, json) : 0;
-    size_t at = json->len;
-    if (!status)
-        status = registry_to_json(schema->registry, value, json, error, size);
-    if (!status && json->data[at] != '{')
-        status = misfit(error, size, "the value is no record");
-    if (status) { /* a schema that is missing or not understood concerns only this record */
-        json->len = from;
-        return status == -ENOENT || status == -EINVAL ? -EBADMSG : status;
-    }
-    /* Join the object of defaults and the record into one object. Of equal names, the last one
-     * wins. */
-    json->data[at] = ' ';
-    if (json->data[at + 1] == '}' && at > from + 1)
-        json->data[at - 1] = ' ';
-    return 0;
-}
+/* ---- with the relation's schema -------------------------------------------------------------- */
 
-static int decode_protobuf(
-    const struct sql_schema *schema, struct bytes value, struct out *json, char *error, size_t size)
+static int decode_protobuf(struct decoding *decoding)
 {
-    const struct protobuf_message *message = schema->type;
+    const struct sql_schema *schema = decoding->schema;
     uint32_t id;
     /* No message begins with a zero, so the two forms can't be confused. */
-    if (registry_frame(value, &id, &value)) {
-        message = registry_read_place(schema->protobuf, &value);
-        if (message != schema->type)
-            return misfit(error, size, "the value has another message than the stream");
-    }
-    int status = protobuf_to_json(message, value, json);
-    return status == -EBADMSG ? misfit(error, size, "the value does not fit the schema") : status;
+    if ((decoding->tag.data || registry_frame(decoding->data, &id, &decoding->data)) &&
+        registry_read_place(schema->protobuf, decoding->place) != schema->type)
+        return misfit(decoding, "has another message than the stream");
+    int status = protobuf_read(schema->type, NULL, decoding->data, &decoding->decoder->datums);
+    return status == -EBADMSG ? misfit(decoding, "does not fit the schema") : status;
 }
 
-/* A value that begins with a zero is taken as framed if the rest of it fits the schema. */
-static int decode_avro(const struct sql_schema *schema, struct bytes value, const bool *fields,
-    struct out *json, char *error, size_t size)
+/* With FRAMING_ANY, a value that begins with a zero is framed if the rest of it fits the schema. */
+static int decode_avro(const struct decoding *decoding)
 {
+    const struct sql_schema *schema = decoding->schema;
+    struct datums *datums = &decoding->decoder->datums;
     struct bytes rest;
     uint32_t id;
     int status = -EBADMSG;
-    if (schema->framing != FRAMING_NEVER && registry_frame(value, &id, &rest))
-        status = avro_fields_to_json(schema->avro, rest, fields, json);
-    if (status == -EBADMSG && schema->framing != FRAMING_ALWAYS)
-        status = avro_fields_to_json(schema->avro, value, fields, json);
-    return status == -EBADMSG ? misfit(error, size, "the value does not fit the schema") : status;
+    if (!decoding->tag.data && schema->framing == FRAMING_ANY &&
+        registry_frame(decoding->data, &id, &rest))
+        status = avro_read(schema->avro, NULL, rest, datums);
+    if (status == -EBADMSG)
+        status = avro_read(schema->avro, NULL, decoding->data, datums);
+    return status == -EBADMSG ? misfit(decoding, "does not fit the schema") : status;
 }
 
-struct using
-{
-    const struct sql_relation *relation;
-    const bool *used;
-};
+/* ---- with a registry ------------------------------------------------------------------------- */
 
-static bool is_used(void *context, struct bytes name)
+static int find_reader(const struct decoding *decoding)
 {
-    const struct using *using = context;
-    bool found = false;
-    for (size_t i = 0; i < using->relation->column_count; i++)
-        found |= using->used[i] && bytes_equal(using->relation->definitions[i].name, name);
-    return found;
+    struct sql_decoder *decoder = decoding->decoder;
+    const struct sql_schema *schema = decoding->schema;
+    const struct registry_schema *found;
+    decoder->avro = schema->avro;
+    decoder->type = schema->type;
+    if (schema->reader_id >= 0) {
+        int status = registry_schema(schema->registry, (uint32_t)schema->reader_id, &found,
+            decoding->error, decoding->error_size);
+        if (status && status != -ENOENT) /* without it, records are read by their own schemas */
+            return status;
+        decoder->avro = status ? NULL : found->avro;
+        if (!status && found->protobuf)
+            decoder->type = sql_schema_message(decoder->relation, found);
+    }
+    decoder->has_reader = true;
+    return 0;
 }
 
-bool *sql_decoded_fields(const struct sql_relation *relation, const bool *used)
+static int find_writer(const struct decoding *decoding)
 {
-    struct using using = { relation, used };
-    return relation->schema.avro ? avro_wanted(relation->schema.avro, is_used, &using) : NULL;
+    struct sql_decoder *decoder = decoding->decoder;
+    if (decoder->writer && memcmp(decoder->tag, decoding->tag.data, decoding->tag.len) == 0)
+        return 0;
+    decoder->writer = NULL;
+    memcpy(decoder->tag, decoding->tag.data, decoding->tag.len);
+    int status = registry_tagged(decoding->schema->registry, decoding->tag, &decoder->writer,
+        decoding->error, decoding->error_size);
+    /* A schema that is missing or not understood concerns only this record. */
+    return status == -ENOENT || status == -EINVAL ? -EBADMSG : status;
 }
 
-int sql_decode(const struct sql_relation *relation, struct bytes value, const bool *fields,
-    struct out *json, char *error, size_t size)
+/* Return the name of a message without its package and outer messages. */
+static struct bytes short_name(struct bytes name)
 {
-    const struct sql_schema *schema = &relation->schema;
-    struct bytes rest;
-    uint32_t id = 0;
-    if (schema->framing == FRAMING_ALWAYS && !registry_frame(value, &id, &rest))
-        return misfit(error, size, "the value does not begin with a schema id");
+    const uint8_t *point = memrchr(name.data, '.', name.len);
+    return point ? bytes_of(point + 1, (size_t)(bytes_end(name) - point - 1)) : name;
+}
+
+/* Return whether a record's message is the one that the relation reads. If the record's schema has
+ * none of that name, it was renamed, and is recognized by its position. */
+static bool is_wanted(const struct sql_decoder *decoder, const struct protobuf_message *message)
+{
+    struct bytes wanted =
+        decoder->type ? protobuf_message_name(decoder->type) : decoder->relation->schema.message;
+    int32_t indexes[FORMATS_DEPTH_MAX];
+    if (!wanted.data || bytes_equal(wanted, decoder->message))
+        return true;
+    const struct protobuf_schema *schema = decoder->writer->protobuf;
+    char *name = mem_strndup((const char *)wanted.data, wanted.len);
+    const struct protobuf_message *named = protobuf_message_by_name(schema, name);
+    if (!named)
+        named = protobuf_message_by_name(schema, name + wanted.len - short_name(wanted).len);
+    mem_free(name);
+    if (!named && decoder->type)
+        named = protobuf_message_by_indexes(
+            schema, indexes, protobuf_message_indexes(decoder->type, indexes));
+    return named == message;
+}
+
+static int decode_message(struct decoding *decoding)
+{
+    struct sql_decoder *decoder = decoding->decoder;
+    const struct protobuf_message *message =
+        registry_read_place(decoder->writer->protobuf, decoding->place);
+    if (!message)
+        return misfit(decoding, "names no message of the schema %s", decoder->writer->name);
+    decoder->message = protobuf_message_name(message);
+    decoder->resolved = decoder->type;
+    if (!decoder->relation->dialect_7 && !is_wanted(decoder, message))
+        return misfit(decoding, "has another message than the stream: %.*s",
+            (int)decoder->message.len, (const char *)decoder->message.data);
+    int status = protobuf_read(message, decoder->type, decoding->data, &decoder->datums);
+    return status == -EBADMSG
+               ? misfit(decoding, "does not fit the schema %s", decoder->writer->name)
+               : status;
+}
+
+static int decode_registered(struct decoding *decoding)
+{
+    struct sql_decoder *decoder = decoding->decoder;
+    int status = find_writer(decoding);
+    if (!status && !decoder->has_reader)
+        status = find_reader(decoding);
+    if (status)
+        return status;
+    if (decoder->writer->format == REGISTRY_PROTOBUF)
+        return decode_message(decoding);
+    if (decoder->writer->format == REGISTRY_JSON) {
+        decoder->json = decoding->data;
+        return 0;
+    }
+    decoder->resolved = decoder->avro;
+    status = avro_read(decoder->writer->avro, decoder->avro, decoding->data, &decoder->datums);
+    if (status != -EBADMSG)
+        return status;
+    if (decoder->avro && !avro_read(decoder->writer->avro, NULL, decoding->data, &decoder->datums))
+        return misfit(decoding, "has the schema %s, which is for another type of record",
+            decoder->writer->name);
+    return misfit(decoding, "does not fit the schema %s", decoder->writer->name);
+}
+
+int sql_decode(struct sql_decoder *decoder, struct bytes value, struct bytes header, char *error,
+    size_t error_size)
+{
+    const struct sql_schema *schema = &decoder->relation->schema;
+    struct decoding decoding = { decoder, schema, .data = value, .error = error,
+        .error_size = error_size };
+    decoding.place = header.data ? &header : &decoding.data;
+    decoder->json = decoder->message = bytes_of(NULL, 0);
+    decoder->resolved = true;
+    if (header.data && !registry_split(header, &decoding.tag, &header))
+        return misfit(&decoding, "has no schema id in its header __%s_schema_id",
+            sql_side_name(decoder->relation));
+    if (!header.data && schema->framing == FRAMING_ALWAYS &&
+        !registry_split(value, &decoding.tag, &decoding.data))
+        return misfit(&decoding, "does not begin with a schema id");
+    bool by_guid = decoding.tag.len == REGISTRY_TAG_MAX;
+    if (by_guid && (schema->id >= 0 || !schema->registry))
+        return misfit(&decoding, "does not begin with a schema id; a GUID needs a registry and no "
+                                 "schema_id");
+    uint32_t id = decoding.tag.data ? be_get32(decoding.tag.data + 1) : 0;
     if (schema->id >= 0 && id != (uint64_t)schema->id)
-        return misfit(
-            error, size, "the value has the schema %u, not %lld", id, (long long)schema->id);
-    if (schema->protobuf)
-        return decode_protobuf(schema, value, json, error, size);
-    if (schema->registry)
-        return decode_registered(schema, value, json, error, size);
-    return decode_avro(schema, value, fields, json, error, size);
+        return misfit(&decoding, "has the schema %u, not %lld", id, (long long)schema->id);
+    if (schema->protobuf && (!schema->registry || decoder->relation->dialect_7 || schema->id >= 0))
+        return decode_protobuf(&decoding);
+    return schema->registry ? decode_registered(&decoding) : decode_avro(&decoding);
 }

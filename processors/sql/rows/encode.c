@@ -2,10 +2,12 @@
 #include "processors/sql/rows/encode.h"
 
 #include <errno.h>
+#include <float.h>
 #include <math.h>
 #include <stdio.h>
 
 #include "processors/remote/registry.h"
+#include "processors/sql/language/nested.h"
 #include "processors/sql/language/words.h"
 #include "processors/sql/rows/writer.h"
 #include "processors/sql/rows/written.h"
@@ -21,6 +23,7 @@ enum {
 
 struct sql_encoder {
     const struct sql_relation *relation; /* NULL: write JSON */
+    const struct sql_relation *key;      /* see sql_relation.key */
     const struct sql_column *columns;    /* the columns of the input rows */
     size_t count;
     const struct registry_schema *registered; /* see sql_encoder_open; or NULL */
@@ -34,6 +37,13 @@ struct sql_encoder {
 
 /* ---- encoders -------------------------------------------------------------------------------- */
 
+/* Return whether the values are JSON objects with all columns of the rows. */
+static bool is_plain_json(const struct sql_relation *relation)
+{
+    return relation->format == FORMAT_JSON && !relation->unwrapped &&
+           relation->schema.framing != FRAMING_ALWAYS;
+}
+
 static void match_columns(struct sql_encoder *encoder)
 {
     const struct sql_relation *relation = encoder->relation;
@@ -44,6 +54,8 @@ static void match_columns(struct sql_encoder *encoder)
             if (word_same(encoder->columns[j].name, relation->definitions[i].name))
                 encoder->sources[i] = (int32_t)j;
         }
+        if (relation->is_key && relation->column_count == 1 && encoder->count == 1)
+            encoder->sources[i] = 0;
     }
 }
 
@@ -65,7 +77,8 @@ struct sql_encoder *sql_encoder_create(
     struct sql_encoder *encoder = mem_zalloc(1, sizeof(*encoder));
     encoder->columns = columns;
     encoder->count = count;
-    if (!relation || relation->format == FORMAT_JSON) {
+    encoder->key = relation ? relation->key : NULL;
+    if (!relation || is_plain_json(relation)) {
         make_heads(encoder);
         return encoder;
     }
@@ -88,10 +101,10 @@ void sql_encoder_destroy(struct sql_encoder *encoder)
 int sql_encoder_open(struct sql_encoder *encoder, char *error, size_t error_size)
 {
     const struct sql_relation *relation = encoder->relation;
-    if (!relation || !sql_registry_writes(relation))
-        return 0;
-    int status = sql_written_schema(relation, &encoder->registered, error, error_size);
-    if (status == 0 && encoder->registered->protobuf)
+    int status = encoder->key ? sql_written_fetch(encoder->key, NULL, error, error_size) : 0;
+    if (!status && relation)
+        status = sql_written_schema(relation, &encoder->registered, error, error_size);
+    if (encoder->registered && encoder->registered->protobuf)
         encoder->message = sql_schema_message(relation, encoder->registered);
     return status;
 }
@@ -101,18 +114,23 @@ static void check_schema(
     const struct sql_relation *relation, struct sql_place place, struct sql_error *error)
 {
     struct out text = { 0 };
+    bool json = relation->format == FORMAT_JSON;
+    if (json ? relation->schema.framing != FRAMING_ALWAYS
+             : relation->format != FORMAT_AVRO && relation->format != FORMAT_PROTOBUF)
+        return;
     if (relation->schema.registry) {
-        if (!relation->schema.text.data && relation->schema.id < 0)
+        if (!relation->is_key && !relation->schema.text.data && relation->schema.id < 0)
             sql_schema_write(&text, relation, place, error);
-    } else if (!relation->schema.text.data) {
+    } else if (!relation->schema.text.data && !json) {
         sql_fail(error, place.at, place.end,
             "%.*s can't be written without a schema: declare it with schema = '...'",
             (int)relation->name.len, (const char *)relation->name.data);
     } else if (relation->schema.framing == FRAMING_ALWAYS && relation->schema.id < 0) {
         sql_fail(error, place.at, place.end,
-            "%.*s can't be written without the id of its schema: declare it with schema_id = n, or "
-            "with a registry",
-            (int)relation->name.len, (const char *)relation->name.data);
+            "%.*s can't be written without the id of its schema: declare it with %sschema_id = n, "
+            "or with a registry",
+            (int)relation->name.len, (const char *)relation->name.data,
+            relation->is_key ? "key_" : "");
     }
     out_done(&text);
 }
@@ -120,9 +138,10 @@ static void check_schema(
 bool sql_encoder_check(const struct sql_relation *relation, const struct sql_column *columns,
     size_t count, struct sql_place place, struct sql_error *error)
 {
-    if (relation->format == FORMAT_AVRO || relation->format == FORMAT_PROTOBUF)
-        check_schema(relation, place, error);
-    for (size_t i = 0; i < count && relation->format != FORMAT_JSON; i++) {
+    check_schema(relation, place, error);
+    if (relation->key)
+        check_schema(relation->key, place, error);
+    for (size_t i = 0; i < count && !is_plain_json(relation); i++) {
         bool found = false;
         for (size_t j = 0; j < relation->column_count && !found; j++)
             found = word_same(columns[i].name, relation->definitions[j].name);
@@ -199,13 +218,20 @@ static void write_json(
     out_text(out, "}");
 }
 
-/* Write the only column. Returns whether the value is null. */
-static int write_raw(
-    const struct sql_encoder *encoder, const struct sql_value *values, struct out *out)
+/* Return the index in a row of the only column of the value, or NO_COLUMN. */
+static int32_t only_source(const struct sql_encoder *encoder)
 {
     int32_t source = NO_COLUMN;
     for (size_t i = 0; i < encoder->relation->column_count && source == NO_COLUMN; i++)
         source = encoder->sources[i];
+    return source;
+}
+
+/* Write the only column. Returns whether the value is null. */
+static int write_raw(
+    const struct sql_encoder *encoder, const struct sql_value *values, struct out *out)
+{
+    int32_t source = only_source(encoder);
     if (source == NO_COLUMN || value_is_null(values[source]))
         return 1;
     if (encoder->columns[source].type.kind == SQL_BYTES)
@@ -215,52 +241,89 @@ static int write_raw(
     return 0;
 }
 
-/* Write the row as JSON with the names of the relation, for protocol/formats/. */
-static void write_members(
-    struct sql_encoder *encoder, const struct sql_value *values, struct out *json)
+/* Write the only column as Kafka's serializers do. Returns like sql_encode. */
+static int write_kafka(const struct sql_encoder *encoder, const struct sql_value *values,
+    struct out *out, char *error, size_t error_size)
 {
-    json->len = 0;
-    out_text(json, "{");
+    const struct sql_relation *relation = encoder->relation;
+    const struct sql_column_def *column = &relation->definitions[sql_first_value_column(relation)];
+    int32_t source = only_source(encoder);
+    bool whole = column->type.kind == SQL_BIGINT;
+    if (source == NO_COLUMN || value_is_null(values[source]) ||
+        (!whole && column->type.kind != SQL_DOUBLE))
+        return write_raw(encoder, values, out);
+    struct sql_frame frame = { 0 };
+    struct sql_type from = encoder->columns[source].type;
+    bool fits = from.kind == column->type.kind || (!whole && sql_is_number(from));
+    struct sql_value value =
+        fits ? sql_convert(&frame, values[source], from, column->type) : value_null();
+    sql_frame_done(&frame);
+    if (value_is_null(value) ||
+        (column->four_bytes && (whole ? value.i != (int32_t)value.i
+                                      : isfinite(value.d) && fabs(value.d) > (double)FLT_MAX))) {
+        (void)snprintf(error, error_size, "the %s does not fit the type of the column %.*s",
+            sql_side_name(relation), (int)column->name.len, (const char *)column->name.data);
+        return -EINVAL;
+    }
+    if (!column->four_bytes) {
+        be_put64(out_add(out, 8), (uint64_t)value.i); /* for a DOUBLE, these are its bits */
+        return 0;
+    }
+    uint32_t bits = (uint32_t)value.i;
+    float single = whole ? 0 : (float)value.d;
+    if (!whole)
+        memcpy(&bits, &single, sizeof(bits));
+    be_put32(out_add(out, 4), bits);
+    return 0;
+}
+
+/* Write the row as JSON with the names of the relation, or only its value if `bare` is set. JSON
+ * has no NaN, but the converters of protocol/formats/ read it from a string. */
+static void write_members(
+    const struct sql_encoder *encoder, const struct sql_value *values, bool bare, struct out *json)
+{
+    size_t from = json->len;
+    out_text(json, bare ? "" : "{");
     for (size_t i = 0; i < encoder->relation->column_count; i++) {
         int32_t source = encoder->sources[i];
         if (source == NO_COLUMN)
             continue;
-        struct sql_type type = encoder->columns[source].type;
-        bool is_number =
-            type.kind != SQL_DOUBLE || value_is_null(values[source]) || isfinite(values[source].d);
-        out_text(json, json->len > 1 ? "," : "");
-        json_write_string(json, encoder->relation->definitions[i].name);
-        out_text(json, is_number ? ":" : ":\"");
-        if (is_number) {
-            sql_json_write(json, values[source], type);
-        } else { /* JSON has no NaN, but the converters read it from a string */
-            sql_text_write(json, values[source], type);
-            out_text(json, "\"");
+        if (!bare) {
+            out_text(json, json->len > from + 1 ? "," : "");
+            json_write_string(json, encoder->relation->definitions[i].name);
+            out_text(json, ":");
         }
+        sql_part_write(json, values[source], encoder->columns[source].type);
     }
-    out_text(json, "}");
+    out_text(json, bare ? "" : "}");
 }
 
 static int write_record(struct sql_encoder *encoder, const struct sql_value *values,
     struct out *out, char *error, size_t error_size)
 {
-    const struct sql_schema *schema = &encoder->relation->schema;
+    const struct sql_relation *relation = encoder->relation;
+    const struct sql_schema *schema = &relation->schema;
     const struct registry_schema *registered = encoder->registered;
     const struct avro_schema *avro = registered ? registered->avro : schema->avro;
     const struct protobuf_message *message = registered ? encoder->message : schema->type;
     int64_t id = registered ? registered->id : schema->id;
     size_t from = out->len;
-    int status = -ENOMEM;
-    (void)snprintf(error, error_size, "out of memory");
-    write_members(encoder, values, &encoder->json);
-    struct bytes json = bytes_of(encoder->json.data, encoder->json.len);
+    bool bare = avro ? sql_schema_is_bare(relation, avro) : relation->unwrapped;
+    if (bare && (only_source(encoder) == NO_COLUMN || value_is_null(values[only_source(encoder)])))
+        return 1;
     if (id >= 0)
         registry_write_frame(out, (uint32_t)id, message);
+    if (relation->format == FORMAT_JSON) {
+        write_members(encoder, values, bare, out);
+        return 0;
+    }
+    (void)snprintf(error, error_size, "out of memory");
+    encoder->json.len = 0;
+    write_members(encoder, values, bare, &encoder->json);
+    struct bytes json = bytes_of(encoder->json.data, encoder->json.len);
     CHECK(avro || message); /* see sql_encoder_open */
-    if (avro)
-        status = avro_from_json(avro, json, out, error, error_size);
-    else
-        status = protobuf_from_json(message, json, out, error, error_size);
+    int status = avro ? avro_from_json(avro, json, out, error, error_size)
+                      : protobuf_from_json(message, json, out, error, error_size);
     if (status)
         out->len = from;
     return status;
@@ -269,12 +332,53 @@ static int write_record(struct sql_encoder *encoder, const struct sql_value *val
 int sql_encode(struct sql_encoder *encoder, const struct sql_value *values, struct out *out,
     char *error, size_t error_size)
 {
-    switch (encoder->relation ? encoder->relation->format : FORMAT_JSON) {
+    if (!encoder->relation) {
+        write_json(encoder, values, out);
+        return 0;
+    }
+    switch (encoder->relation->format) {
     case FORMAT_DELIMITED: write_delimited(encoder, values, out); return 0;
     case FORMAT_RAW: return write_raw(encoder, values, out);
+    case FORMAT_KAFKA: return write_kafka(encoder, values, out, error, error_size);
     case FORMAT_AVRO:
-    case FORMAT_PROTOBUF: return write_record(encoder, values, out, error, error_size);
+    case FORMAT_PROTOBUF:
     case FORMAT_JSON:
-    default: write_json(encoder, values, out); return 0;
+    default: return write_record(encoder, values, out, error, error_size);
     }
+}
+
+/* ---- keys ------------------------------------------------------------------------------------ */
+
+bool sql_encodes_keys(const struct sql_relation *relation)
+{
+    const struct registry_schema *schema;
+    char ignored[200];
+    if (!relation || !relation->key)
+        return false;
+    return !relation->key->schema.optional ||
+           sql_written_schema(relation->key, &schema, ignored, sizeof(ignored)) || schema;
+}
+
+int sql_encode_key(const struct sql_relation *relation, struct sql_row key, struct out *out,
+    char *error, size_t error_size)
+{
+    if (!sql_encodes_keys(relation))
+        return !sql_write_key(
+            out, key.columns, key.values, key.count, relation && relation->json_key);
+    struct sql_encoder *encoder = sql_encoder_create(relation->key, key.columns, key.count);
+    int status = sql_encoder_open(encoder, error, error_size);
+    for (size_t i = 0; !status && i < relation->key_count; i++) {
+        struct bytes name = relation->key->columns[i].name;
+        if (encoder->sources[i] == NO_COLUMN) {
+            (void)snprintf(error, error_size, "the key has no value for the column %.*s",
+                (int)name.len, (const char *)name.data);
+            status = -EINVAL;
+        } else if (relation->key_count == 1) {
+            status = value_is_null(key.values[encoder->sources[i]]);
+        }
+    }
+    if (!status)
+        status = sql_encode(encoder, key.values, out, error, error_size);
+    sql_encoder_destroy(encoder);
+    return status;
 }

@@ -7,9 +7,11 @@
 
 #include "processors/remote/registry.h"
 #include "processors/sql/language/nested.h"
-#include "processors/sql/rows/decode.h"
+#include "processors/sql/rows/typed.h"
 #include "protocol/base/mem.h"
+#include "protocol/formats/json/datum_json.h"
 #include "protocol/formats/json/json.h"
+#include "protocol/text/base64.h"
 
 void sql_reader_init(
     struct sql_reader *reader, const struct sql_relation *relation, const bool *used)
@@ -30,14 +32,29 @@ void sql_reader_init(
         reader->needs_headers |= column->header.data != NULL;
         reader->needs_value |= !in_key && !column->header.data;
     }
-    reader->fields = sql_decoded_fields(relation, used);
+    reader->decoder.relation = relation;
+    reader->needs_headers |= sql_headers_name_schemas(relation);
+    if (!relation->key || relation->key_in_value)
+        return;
+    bool *key_used = mem_zalloc(relation->key_count + PSEUDO_COUNT, sizeof(*key_used));
+    for (size_t i = 0, at = 0; i < relation->column_count; i++) {
+        if (relation->definitions[i].key)
+            key_used[at++] = used[i];
+    }
+    reader->key_reader = mem_alloc(sizeof(*reader->key_reader));
+    sql_reader_init(reader->key_reader, relation->key, key_used);
 }
 
 void sql_reader_done(struct sql_reader *reader)
 {
     sql_members_done(&reader->members);
     sql_members_done(&reader->key_members);
-    mem_free(reader->fields);
+    if (reader->key_reader) {
+        mem_free((void *)(uintptr_t)reader->key_reader->used);
+        sql_reader_done(reader->key_reader);
+        mem_free(reader->key_reader);
+    }
+    sql_decoder_done(&reader->decoder);
     out_done(&reader->converted);
     mem_free(reader->values);
     *reader = (struct sql_reader){ 0 };
@@ -58,9 +75,12 @@ static bool misfit_column(struct sql_reader *reader, size_t column, struct bytes
     struct out type = { 0 };
     struct bytes name = reader->relation->columns[column].name;
     sql_type_write(&type, reader->relation->columns[column].type);
+    /* The message must be valid UTF-8, whatever the record has. */
+    size_t len = value.len > 60 ? 60 : value.len;
+    while (len && !bytes_utf8(bytes_of(value.data, len)))
+        len--;
     (void)misfit(reader, "the column %.*s is no %.*s: %.*s", (int)name.len, (const char *)name.data,
-        (int)type.len, (const char *)type.data, value.len > 60 ? 60 : (int)value.len,
-        (const char *)value.data);
+        (int)type.len, (const char *)type.data, (int)len, (const char *)value.data);
     out_done(&type);
     return false;
 }
@@ -87,8 +107,42 @@ static bool read_object(struct sql_reader *reader, struct sql_members *members, 
         return true;
     if (outcome == MEMBERS_MISFIT)
         return misfit_column(reader, members->misfit_column, members->misfit_value);
-    return misfit(reader, "the %s is %s", members->in_key ? "key" : "value",
+    return misfit(reader, "the %s is %s", members->in_key ? "key" : sql_side_name(reader->relation),
         outcome == MEMBERS_NO_OBJECT ? "no JSON object" : "not valid JSON");
+}
+
+/* Read a column from a whole JSON text. A key can also be an object with this member: {"id":1}. */
+static bool read_bare_json(struct sql_reader *reader, struct sql_members *members, size_t column,
+    struct bytes text, struct sql_scratch *scratch)
+{
+    struct sql_type type = reader->relation->columns[column].type;
+    struct sql_value *value = &reader->values[column];
+    struct bytes json = json_value(text);
+    bool is_key = members->in_key || reader->relation->is_key;
+    if (is_key && json.data && json.data[0] == '{' && !sql_is_nested(type))
+        return read_object(reader, members, json, scratch);
+    if (reader->members.as_written && json.data && sql_is_nested(type) &&
+        sql_nested_as_written(scratch, json, type, value))
+        return true;
+    return (json.data && sql_json_read(scratch, json, type, value)) ||
+           misfit_column(reader, column, text);
+}
+
+/* Return a JSON text without a schema id before it. No JSON text begins with 0 or 1. */
+static struct bytes without_frame(struct bytes text)
+{
+    struct bytes tag;
+    if (text.len && text.data[0] <= 1)
+        (void)registry_split(text, &tag, &text);
+    return text;
+}
+
+static bool read_json(struct sql_reader *reader, struct bytes json, struct sql_scratch *scratch)
+{
+    if (!reader->relation->unwrapped)
+        return read_object(reader, &reader->members, json, scratch);
+    return read_bare_json(
+        reader, &reader->members, sql_first_value_column(reader->relation), json, scratch);
 }
 
 /* ---- delimited texts ------------------------------------------------------------------------- */
@@ -130,32 +184,57 @@ bool sql_next_cell(
     return !cells->failed;
 }
 
+/* Read a column from a cell, in which BYTES are base64. */
+static bool read_cell(
+    struct sql_reader *reader, size_t column, struct bytes cell, struct sql_scratch *scratch)
+{
+    size_t len;
+    if (reader->relation->columns[column].type.kind != SQL_BYTES || reader->relation->dialect_7)
+        return read_text(reader, column, cell, scratch);
+    uint8_t *bytes = sql_scratch_alloc(scratch, cell.len + 3);
+    if (base64_read(cell, bytes, &len))
+        return misfit_column(reader, column, cell);
+    reader->values[column] = value_text(bytes, len);
+    return true;
+}
+
 static bool read_delimited(
     struct sql_reader *reader, struct bytes value, struct sql_scratch *scratch)
 {
     const struct sql_relation *relation = reader->relation;
+    const char *side = sql_side_name(relation);
+    if (bytes_begin_with(value, bytes_text("\xef\xbb\xbf"))) /* the first line of a file */
+        value = bytes_of(value.data + 3, value.len - 3);
     while (value.len && (value.data[value.len - 1] == '\n' || value.data[value.len - 1] == '\r'))
         value.len--;
     struct sql_cells cells = { .line = value, .delimiter = relation->delimiter };
     struct bytes cell;
     bool quoted;
-    for (size_t i = 0; i < relation->column_count; i++) {
+    size_t i = 0;
+    for (; i < relation->column_count; i++) {
         if (!sql_column_in_value(relation, i))
             continue;
         if (!sql_next_cell(&cells, scratch, &cell, &quoted))
             break;
-        if (reader->used[i] && (cell.len || quoted) && !read_text(reader, i, cell, scratch))
+        if (reader->used[i] && (cell.len || quoted) && !read_cell(reader, i, cell, scratch))
             return false;
     }
     /* Spreadsheets write delimiters also after the last column. */
     while (value.len && sql_next_cell(&cells, scratch, &cell, &quoted)) {
         if (cell.len)
-            return misfit(
-                reader, "the value has more cells than the %zu columns", relation->column_count);
+            return misfit(reader, "the %s has more cells than the %zu columns", side,
+                sql_value_columns(relation));
     }
     if (cells.failed)
-        return misfit(reader, "a quote is missing in the value");
-    return true;
+        return misfit(reader, "a quote is missing in the %s", side);
+    /* The result of a query has shorter records from before it got another column. */
+    if (i == relation->column_count || relation->kind == RELATION_FILE || relation->key_in_value ||
+        (relation->dialect_7 && value.len))
+        return true;
+    if (!value.len)
+        return misfit(reader, "the %s is a blank line", side);
+    return misfit(
+        reader, "the %s has fewer cells than the %zu columns", side, sql_value_columns(relation));
 }
 
 /* ---- keys, headers and raw values ------------------------------------------------------------ */
@@ -177,32 +256,6 @@ static struct sql_value shown_text(struct bytes text, struct sql_scratch *scratc
         size += !size;
     }
     return value_text(to, len);
-}
-
-static bool read_key(struct sql_reader *reader, struct bytes key, struct sql_scratch *scratch)
-{
-    const struct sql_relation *relation = reader->relation;
-    if (!key.data || !relation->key_count || relation->key_in_value)
-        return true;
-    if (relation->key_count > 1)
-        return read_object(reader, &reader->key_members, key, scratch);
-    size_t column = 0;
-    while (!relation->definitions[column].key)
-        column++;
-    if (!reader->used[column])
-        return true;
-    if (!relation->json_key)
-        return read_text(reader, column, key, scratch);
-    struct bytes json = json_value(key);
-    if (json.data && json.data[0] == '{' && !sql_is_nested(relation->columns[column].type))
-        return read_object(reader, &reader->key_members, json, scratch); /* {"id":1} */
-    struct sql_type type = relation->columns[column].type;
-    struct sql_value *value = &reader->values[column];
-    if (reader->members.as_written && json.data && sql_is_nested(type) &&
-        sql_nested_as_written(scratch, json, type, value))
-        return true;
-    return (json.data && sql_json_read(scratch, json, type, value)) ||
-           misfit_column(reader, column, key);
 }
 
 static bool read_headers(
@@ -239,40 +292,182 @@ static bool read_headers(
 
 /* ---- records --------------------------------------------------------------------------------- */
 
-/* Read a value of FORMAT_AVRO or FORMAT_PROTOBUF. */
-static bool read_record(struct sql_reader *reader, struct bytes value, struct sql_scratch *scratch)
+/* Read the only column of FORMAT_KAFKA. */
+static bool read_kafka(struct sql_reader *reader, struct bytes value, struct sql_scratch *scratch)
 {
-    struct out *json = &reader->converted;
-    json->len = 0;
-    int status = sql_decode(
-        reader->relation, value, reader->fields, json, reader->error, sizeof(reader->error));
+    size_t index = sql_first_value_column(reader->relation);
+    const struct sql_column_def *column = &reader->relation->definitions[index];
+    bool whole = column->type.kind == SQL_BIGINT;
+    size_t size = column->four_bytes ? 4 : 8;
+    if (!whole && column->type.kind != SQL_DOUBLE)
+        return read_text(reader, index, value, scratch);
+    if (value.len != size)
+        return misfit(reader, "the %s has %zu bytes, but the format kafka has %zu for %s",
+            sql_side_name(reader->relation), value.len, size,
+            whole ? (size == 4 ? "an INT" : "a BIGINT") : (size == 4 ? "a FLOAT" : "a DOUBLE"));
+    struct sql_typing typing = { .scratch = scratch, .json = &reader->converted };
+    struct datum number = { .kind = whole ? DATUM_INT : size == 4 ? DATUM_FLOAT : DATUM_DOUBLE };
+    uint32_t half = be_get32(value.data);
+    float single;
+    memcpy(&single, &half, sizeof(single));
+    if (size == 8)
+        number.u = be_get64(value.data);
+    else if (whole)
+        number.i = (int32_t)half;
+    else
+        number.d = (double)single;
+    return sql_datum_take(&typing, &number, column->type, &reader->values[index]);
+}
+
+/* Read a column from a decoded value. */
+static bool read_datum(struct sql_reader *reader, size_t column, const struct datum *datum,
+    struct sql_scratch *scratch)
+{
+    const struct sql_relation *relation = reader->relation;
+    struct sql_typing typing = { scratch, &reader->converted, relation->dialect_7,
+        reader->members.as_written, !relation->dialect_7 && !reader->decoder.resolved };
+    if (sql_datum_take(&typing, datum, relation->columns[column].type, &reader->values[column]))
+        return true;
+    const struct datum *part = typing.misfit;
+    struct bytes name = part->name ? part->name->text : relation->columns[column].name;
+    reader->converted.len = 0;
+    if (part->kind == DATUM_MISSING || part->kind == DATUM_UNDEFINED)
+        return misfit(reader, "the field %.*s %s", (int)name.len, (const char *)name.data,
+            part->kind == DATUM_MISSING ? "is missing and has no default"
+                                        : "has a type of descriptor.proto, which is not supported");
+    if (datum_to_json(part, &reader->converted))
+        out_text(&reader->converted, "invalid UTF-8, or out of range");
+    return misfit_column(reader, column, bytes_of(reader->converted.data, reader->converted.len));
+}
+
+/* Check that a record without any of the used columns is not one of another type. */
+static bool check_shared(struct sql_reader *reader, const struct datum *record)
+{
+    const struct sql_relation *relation = reader->relation;
+    struct bytes message = reader->decoder.message;
+    const struct datum *next = NULL;
+    for (size_t i = 0; i < relation->column_count; i++) {
+        if (sql_column_in_value(relation, i) &&
+            sql_datum_field(record, relation->columns[i].name, &next))
+            return true;
+    }
+    return relation->dialect_7 ||
+           misfit(reader, "the %s has none of the columns%s%.*s", sql_side_name(relation),
+               message.len ? ": its message is " : "", (int)message.len,
+               (const char *)bytes_or_empty(message).data);
+}
+
+/* Read the columns from the fields of a decoded record. */
+static bool read_fields(
+    struct sql_reader *reader, const struct datum *record, struct sql_scratch *scratch)
+{
+    const struct sql_relation *relation = reader->relation;
+    const struct datum *next = record + 1;
+    bool found = false;
+    if (!datum_is_record(record) && record->kind != DATUM_MAP)
+        return misfit(reader, "the %s is no record", sql_side_name(relation));
+    for (size_t i = 0; i < relation->column_count; i++) {
+        if (!reader->used[i] || !sql_column_in_value(relation, i))
+            continue;
+        const struct datum *field = sql_datum_field(record, relation->columns[i].name, &next);
+        if (field && !read_datum(reader, i, field, scratch))
+            return false;
+        found |= field != NULL;
+    }
+    return found || record->kind == DATUM_MAP || check_shared(reader, record);
+}
+
+/* Return the value of the last header that names the schema of the relation's values, or null. */
+static struct bytes schema_header(
+    const struct sql_relation *relation, const struct sql_record *record)
+{
+    const char *name = relation->is_key ? "__key_schema_id" : "__value_schema_id";
+    for (uint32_t i = relation->schema.registry ? record->header_count : 0; i > 0; i--) {
+        if (bytes_equal_text(record->headers[i - 1].name, name))
+            return record->headers[i - 1].value;
+    }
+    return bytes_of(NULL, 0);
+}
+
+/* Read a value of FORMAT_AVRO or FORMAT_PROTOBUF. */
+static bool read_record(
+    struct sql_reader *reader, const struct sql_record *record, struct sql_scratch *scratch)
+{
+    const struct sql_relation *relation = reader->relation;
+    int status = sql_decode(&reader->decoder, record->value, schema_header(relation, record),
+        reader->error, sizeof(reader->error));
     if (status == -ENOMEM)
         (void)misfit(reader, "memory has run out");
     if (status && status != -EBADMSG)
         reader->status = status;
-    return !status &&
-           read_object(reader, &reader->members, bytes_of(json->data, json->len), scratch);
+    if (status || reader->decoder.json.data)
+        return !status && read_json(reader, reader->decoder.json, scratch);
+    const struct datum *datum = reader->decoder.datums.values;
+    bool bare = relation->unwrapped;
+    if (relation->is_key) /* as sql_schema_is_bare */
+        bare = relation->column_count == 1 &&
+               (!datum_is_record(datum) || (relation->columns[0].type.kind == SQL_STRUCT &&
+                                               relation->format == FORMAT_AVRO));
+    return bare ? read_datum(reader, sql_first_value_column(relation), datum, scratch)
+                : read_fields(reader, datum, scratch);
 }
 
-static bool read_value(struct sql_reader *reader, struct bytes value, struct sql_scratch *scratch)
+static bool read_value(
+    struct sql_reader *reader, const struct sql_record *record, struct sql_scratch *scratch)
 {
-    const struct sql_relation *relation = reader->relation;
-    size_t column = 0;
-    uint32_t ignored;
-    switch (relation->format) {
+    struct bytes value = record->value;
+    switch (reader->relation->format) {
     case FORMAT_DELIMITED: return read_delimited(reader, value, scratch);
     case FORMAT_RAW:
-        while (sql_column_in_key(relation, column) || relation->definitions[column].header.data ||
-               relation->definitions[column].expr)
-            column++;
-        return read_text(reader, column, value, scratch);
+        return read_text(reader, sql_first_value_column(reader->relation), value, scratch);
+    case FORMAT_KAFKA: return read_kafka(reader, value, scratch);
     case FORMAT_AVRO:
-    case FORMAT_PROTOBUF: return read_record(reader, value, scratch);
+    case FORMAT_PROTOBUF: return read_record(reader, record, scratch);
     case FORMAT_JSON:
-    default:
-        (void)registry_frame(value, &ignored, &value); /* no JSON text begins with a zero */
-        return read_object(reader, &reader->members, value, scratch);
+    default: return read_json(reader, without_frame(value), scratch);
     }
+}
+
+/* Read the key columns with the reader of relation->key. */
+static bool read_encoded_key(
+    struct sql_reader *reader, const struct sql_record *record, struct sql_scratch *scratch)
+{
+    struct sql_reader *inner = reader->key_reader;
+    struct sql_record key = *record;
+    key.value = record->key;
+    inner->members.as_written = reader->members.as_written;
+    if (!sql_reader_read(inner, &key, scratch)) {
+        reader->status = inner->status;
+        return misfit(reader, "%s", inner->error);
+    }
+    for (size_t i = 0, at = 0; i < reader->relation->column_count; i++) {
+        if (reader->relation->definitions[i].key)
+            reader->values[i] = inner->values[at++];
+    }
+    return true;
+}
+
+static bool read_key(
+    struct sql_reader *reader, const struct sql_record *record, struct sql_scratch *scratch)
+{
+    const struct sql_relation *relation = reader->relation;
+    struct bytes key = record->key, rest;
+    uint32_t id;
+    if (!key.data || !relation->key_count || relation->key_in_value)
+        return true;
+    if (relation->key && (!relation->key->schema.optional || registry_frame(key, &id, &rest) ||
+                             schema_header(relation->key, record).data))
+        return read_encoded_key(reader, record, scratch);
+    if (relation->key_count > 1)
+        return read_object(reader, &reader->key_members, without_frame(key), scratch);
+    size_t column = 0;
+    while (!relation->definitions[column].key)
+        column++;
+    if (!reader->used[column])
+        return true;
+    if (!relation->json_key)
+        return read_text(reader, column, key, scratch);
+    return read_bare_json(reader, &reader->key_members, column, without_frame(key), scratch);
 }
 
 bool sql_reader_read(
@@ -293,8 +488,7 @@ bool sql_reader_read(
         pseudo[PSEUDO_VALUE] = shown_text(record->value, scratch);
     if (reader->needs_headers && !read_headers(reader, record, scratch))
         return false;
-    if (reader->needs_key && !read_key(reader, record->key, scratch))
+    if (reader->needs_key && !read_key(reader, record, scratch))
         return false;
-    return !reader->needs_value || !record->value.data ||
-           read_value(reader, record->value, scratch);
+    return !reader->needs_value || !record->value.data || read_value(reader, record, scratch);
 }

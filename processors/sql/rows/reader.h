@@ -8,6 +8,7 @@
 #ifndef SQL_READER_H
 #define SQL_READER_H
 
+#include "processors/sql/rows/decode.h"
 #include "processors/sql/rows/members.h"
 
 struct sql_header {
@@ -29,8 +30,9 @@ struct sql_reader {
     struct sql_value *values;
     bool needs_value, needs_key, needs_headers;
     struct sql_members members, key_members;
-    bool *fields;         /* for FORMAT_AVRO: the needed fields; NULL: all */
-    struct out converted; /* a value of FORMAT_AVRO or FORMAT_PROTOBUF as JSON */
+    struct sql_decoder decoder;
+    struct out converted;          /* temporary text */
+    struct sql_reader *key_reader; /* for relation->key; or NULL */
     int status; /* 0, or why the query can't go on, such as -EIO if a registry does not answer */
     char error[200];
 };
@@ -44,6 +46,20 @@ void sql_reader_done(struct sql_reader *reader);
  * fit, or if reader->status is set. */
 bool sql_reader_read(
     struct sql_reader *reader, const struct sql_record *record, struct sql_scratch *scratch);
+/* Return whether a record is a tombstone of a declared stream, and so no row. A query that uses
+ * _value sees it. */
+static inline bool sql_reader_skips(
+    const struct sql_reader *reader, const struct sql_record *record)
+{
+    const struct sql_relation *relation = reader->relation;
+    return !record->value.data && relation->declared && relation->kind == RELATION_STREAM &&
+           !reader->used[sql_pseudo_column(relation, PSEUDO_VALUE)] && sql_value_columns(relation);
+}
+/* Return whether the headers of the records can name their schemas. */
+static inline bool sql_headers_name_schemas(const struct sql_relation *relation)
+{
+    return relation->schema.registry || (relation->key && relation->key->schema.registry);
+}
 
 /* Splits a line into cells, as in RFC 4180. sql_next_cell removes the next cell from `line`, and
  * returns false at the end. It sets *ret_quoted if the cell was in quotes. */

@@ -276,10 +276,8 @@ bool sql_execution_write(struct sql_execution *execution, struct bytes declarati
 static void fetch_schema(struct sql_execution *execution, const atomic_bool *cancel)
 {
     const struct sql_relation *relation = execution->script.relations[0];
-    const struct registry_schema *ignored;
     char reason[SQL_ERROR_SIZE] = "out of memory";
-    registry_cancel_by(relation->schema.registry, cancel);
-    int r = sql_written_schema(relation, &ignored, reason, sizeof(reason));
+    int r = sql_written_fetch(relation, cancel, reason, sizeof(reason));
     execution->state = EXECUTION_CALLER;
     if (r)
         fail(execution, r == -EIO || r == -EEXIST ? r : -ENODATA, execution->statement->name_place,

@@ -4,7 +4,9 @@
  *
  * They come from the newest version of the subject TOPIC-value, or from the schema_id of the
  * statement. If there is no such subject, they come from the schema of the topic's newest record.
- * The complete statement is a usual declaration, so it can be read later without the registry.
+ * The complete statement is a usual declaration, so it can be read later without the registry. Its
+ * properties reader_schema_id and message say where the columns came from. With a key_format that
+ * has schemas and without key columns, those come from TOPIC-key in the same way.
  */
 #ifndef SQL_REGISTERED_H
 #define SQL_REGISTERED_H

@@ -1,5 +1,5 @@
 /*
- * avro.h - converts records between Avro's binary encoding and JSON (Avro specification 1.12).
+ * avro.h - decodes and encodes records in Avro's binary encoding (Avro specification 1.12).
  *
  * | Avro | JSON | SQL |
  * |---|---|---|
@@ -7,9 +7,9 @@
  * | float, double | the shortest number that reads back the same; "NaN", "Infinity" | DOUBLE |
  * | bytes, fixed | string in base64 | BYTES |
  * | string, enum, uuid | string | VARCHAR |
- * | decimal | number with all digits: 12.50 | DECIMAL(p,s), above 18 digits VARCHAR |
- * | timestamp-*, local-timestamp-*, date | "2026-01-31T10:00:00.123Z" | TIMESTAMP |
- * | time-millis, time-micros | "10:00:00.123" | VARCHAR |
+ * | decimal | number with all digits: 12.50 | DECIMAL(p,s) |
+ * | timestamp-*, local-timestamp-*; date | "2026-01-31T10:00:00.123Z" | TIMESTAMP; DATE |
+ * | time-millis; time-micros | "10:00:00.123" | TIME; VARCHAR |
  * | record, map, array | object, object, array | STRUCT, MAP, ARRAY |
  * | union | the value of its branch | of null and one type: that type |
  *
@@ -25,7 +25,7 @@
 
 #include <stdbool.h>
 
-#include "protocol/base/bytes.h"
+#include "protocol/formats/datum.h"
 
 struct avro_schema;
 
@@ -36,20 +36,17 @@ int avro_schema_parse(struct bytes json, const struct bytes *references, size_t 
 /* Free a schema. Accepts NULL. */
 void avro_schema_free(struct avro_schema *schema);
 
-/* Convert the Avro record `data` to JSON and append it to `json`. Returns 0, -ENOMEM or -EBADMSG.
- * -EBADMSG means that the data does not fit the schema, has bytes left over or exceeds a limit
- * (output.h). After an error `json` has its old length. */
-int avro_to_json(const struct avro_schema *schema, struct bytes data, struct out *json) MUST_CHECK;
-/* Like avro_to_json, but write field i only if wanted[i] is set. NULL selects all fields. */
-int avro_fields_to_json(const struct avro_schema *schema, struct bytes data, const bool *wanted,
-    struct out *json) MUST_CHECK;
-/* Build the `wanted` array for avro_fields_to_json by calling `wants` with each field's name.
- * Returns NULL if the schema is not a record. The caller frees the array with mem_free. */
-bool *avro_wanted(const struct avro_schema *schema, bool (*wants)(void *context, struct bytes name),
-    void *context);
-/* Append the default values of the record's fields as members of a JSON object. Each member is
- * followed by a comma, as in `"a":1,"b":null,`. Returns 0 or -ENOMEM. */
-int avro_defaults_to_json(const struct avro_schema *schema, struct out *json) MUST_CHECK;
+/* Decode a record that was written with the schema `writer`. Returns 0, -ENOMEM, or -EBADMSG if the
+ * data does not fit the schema, has bytes left over or exceeds a limit.
+ *
+ * `as` is the reader's schema, or NULL. Its names, aliases, defaults and promotions apply as in
+ * "Schema Resolution" of the specification. Where that signals an error, the caller decides: a
+ * value without a matching type or symbol stays as it was written, and a missing field without a
+ * default is null if its type allows it, otherwise DATUM_MISSING. */
+int avro_read(const struct avro_schema *writer, const struct avro_schema *as, struct bytes data,
+    struct datums *ret) MUST_CHECK;
+/* Return whether the schema is a record, or a union of null and a record. */
+bool avro_is_record(const struct avro_schema *schema);
 /* Return the name of a required field for which `has` returns false, or null if there is none. */
 struct bytes avro_missing(
     const struct avro_schema *schema, bool (*has)(void *context, struct bytes name), void *context);
@@ -60,7 +57,10 @@ int avro_from_json(const struct avro_schema *schema, struct bytes json, struct o
 
 /* Append the fields as SQL columns: "id" BIGINT, "tags" ARRAY<VARCHAR>. Recursive types and unions
  * of different types become VARCHAR columns that hold JSON. Appends nothing if the schema is not a
- * record. */
-void avro_columns(const struct avro_schema *schema, struct out *text);
+ * record. With `narrow`, a date is a TIMESTAMP, and times and decimals of more than 18 digits are
+ * VARCHAR. */
+void avro_columns(const struct avro_schema *schema, bool narrow, struct out *text);
+/* Append the SQL type of the whole schema. */
+void avro_column_type(const struct avro_schema *schema, struct out *text);
 
 #endif

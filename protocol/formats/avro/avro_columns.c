@@ -8,7 +8,7 @@ static void write_struct(struct columns *columns, const struct avro_type *type)
 {
     out_text(columns->text, "STRUCT<");
     for (size_t i = 0; i < type->count; i++) {
-        columns_name(columns, type->fields[i].name, i);
+        columns_name(columns, type->fields[i].name.text, i);
         write_type(columns, type->fields[i].type);
     }
     out_text(columns->text, ">");
@@ -58,25 +58,38 @@ static void write_union(struct columns *columns, const struct avro_type *type)
         out_text(text, "VARCHAR");
 }
 
+static void write_decimal(const struct columns *columns, const struct avro_type *type)
+{
+    int most = columns->narrow ? COLUMNS_NARROW_DIGITS_MAX : COLUMNS_DIGITS_MAX;
+    /* A wider type usually has small numbers too. A number that is too large is reported. */
+    bool cut = !columns->narrow && type->scale <= COLUMNS_NARROW_DIGITS_MAX;
+    if (type->precision > most && !cut)
+        out_text(columns->text, "VARCHAR");
+    else
+        out_printf(columns->text, "DECIMAL(%d,%d)", type->precision < most ? type->precision : most,
+            type->scale);
+}
+
+static const char *integer_type(const struct columns *columns, const struct avro_type *type)
+{
+    if (type->logical == AVRO_TIME)
+        return columns->narrow || type->unit > 1000 ? "VARCHAR" : "TIME";
+    if (type->logical == AVRO_DATE && !columns->narrow)
+        return "DATE";
+    return type->logical == AVRO_PLAIN ? "BIGINT" : "TIMESTAMP";
+}
+
 static void write_type(struct columns *columns, const struct avro_type *type)
 {
     struct out *text = columns->text;
     if (type->logical == AVRO_DECIMAL) {
-        if (type->precision > COLUMNS_DECIMAL_DIGITS_MAX)
-            out_text(text, "VARCHAR");
-        else
-            out_printf(text, "DECIMAL(%d,%d)", type->precision, type->scale);
+        write_decimal(columns, type);
         return;
     }
     switch (type->kind) {
     case AVRO_BOOLEAN: out_text(text, "BOOLEAN"); break;
     case AVRO_INT:
-    case AVRO_LONG:
-        if (type->logical == AVRO_PLAIN)
-            out_text(text, "BIGINT");
-        else
-            out_text(text, type->logical == AVRO_TIME ? "VARCHAR" : "TIMESTAMP");
-        break;
+    case AVRO_LONG: out_text(text, integer_type(columns, type)); break;
     case AVRO_FLOAT:
     case AVRO_DOUBLE: out_text(text, "DOUBLE"); break;
     case AVRO_BYTES:
@@ -91,15 +104,23 @@ static void write_type(struct columns *columns, const struct avro_type *type)
     }
 }
 
-void avro_columns(const struct avro_schema *schema, struct out *text)
+void avro_column_type(const struct avro_schema *schema, struct out *text)
+{
+    struct columns columns = { .text = text, .len_max = text->len + COLUMNS_LEN_MAX };
+    write_type(&columns, schema->root);
+}
+
+void avro_columns(const struct avro_schema *schema, bool narrow, struct out *text)
 {
     const struct avro_type *type = avro_record(schema);
-    struct columns columns = { .text = text, .len_max = text->len + COLUMNS_LEN_MAX };
+    struct columns columns = {
+        .text = text, .len_max = text->len + COLUMNS_LEN_MAX, .narrow = narrow
+    };
     struct columns_type level;
     if (!type || !columns_enter(&columns, &level, type))
         return;
     for (size_t i = 0; i < type->count; i++) {
-        columns_name(&columns, type->fields[i].name, i);
+        columns_name(&columns, type->fields[i].name.text, i);
         write_type(&columns, type->fields[i].type);
     }
     columns_leave(&columns, &level);

@@ -11,7 +11,7 @@
 #include <stdio.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/formats/avro/decimal.h"
+#include "protocol/formats/json/decimal.h"
 
 enum {
     SCHEMA_MEMORY_MAX = 64 << 20,
@@ -143,6 +143,30 @@ static void set_logical(struct avro_type *type, const struct json_value *json)
     }
 }
 
+/* Copy the attribute "aliases" of a field or a named type. */
+static int read_aliases(struct avro_parser *parser, const struct json_value *json,
+    const struct bytes **ret, size_t *ret_count)
+{
+    const struct json_value *list = json_member(json, "aliases");
+    struct arena *arena = &parser->schema->arena;
+    if (!list || list->kind != JSON_IS_ARRAY)
+        return 0;
+    struct bytes *aliases = arena_alloc(arena, list->size * sizeof(*aliases));
+    if (!aliases)
+        return -ENOMEM;
+    *ret = aliases;
+    json_each_item(alias, list)
+    {
+        if (alias->kind != JSON_IS_STRING)
+            continue;
+        const void *copy = arena_copy(arena, alias->text.data, alias->text.len);
+        if (!copy)
+            return -ENOMEM;
+        aliases[(*ret_count)++] = bytes_of(copy, alias->text.len);
+    }
+    return 0;
+}
+
 /* Create a record, an enum or a fixed, and register its name. */
 static int create_named(struct avro_parser *parser, enum avro_kind kind,
     const struct json_value *json, struct bytes space, struct avro_type **ret)
@@ -162,7 +186,7 @@ static int create_named(struct avro_parser *parser, enum avro_kind kind,
         return parse_failed(parser, "the type '%.*s' is defined twice", (int)type->name.len,
             (const char *)type->name.data);
     tree_insert(&parser->names, &type->name, &type->node);
-    return 0;
+    return read_aliases(parser, json, &type->aliases, &type->alias_count);
 }
 
 /* Allocate type->fields, with one element for each item of the JSON array `items`. */
@@ -172,20 +196,6 @@ static int create_fields(
     json_each_item(item, items) type->count++;
     type->fields = arena_alloc(&parser->schema->arena, type->count * sizeof(struct avro_field) + 1);
     return type->fields ? 0 : -ENOMEM;
-}
-
-/* Set field->name to a copy of the name, and field->key to its JSON form, "name":. */
-static int set_field_name(struct avro_parser *parser, struct avro_field *field, struct bytes name)
-{
-    struct arena *arena = &parser->schema->arena;
-    struct out key = { 0 };
-    struct output to = output_to(&key);
-    if (json_add_string(&to, name) && output_byte(&to, ':')) {
-        field->key = bytes_of(arena_copy(arena, key.data, key.len), key.len);
-        field->name = bytes_of(arena_copy(arena, name.data, name.len), name.len);
-    }
-    out_done(&key);
-    return field->key.data && field->name.data ? 0 : -ENOMEM;
 }
 
 static int parse_field(struct avro_parser *parser, struct avro_field *field,
@@ -198,7 +208,11 @@ static int parse_field(struct avro_parser *parser, struct avro_field *field,
     if (!type)
         return parse_failed(
             parser, "the field '%.*s' has no type", (int)name.len, (const char *)name.data);
-    int status = set_field_name(parser, field, name);
+    const void *copy = arena_copy(&parser->schema->arena, name.data, name.len);
+    if (!copy)
+        return -ENOMEM;
+    field->name.text = bytes_of(copy, name.len);
+    int status = read_aliases(parser, json, &field->name.aliases, &field->name.alias_count);
     if (!status)
         status = parse_type(parser, type, space, &field->type);
     field->default_json = json_member(json, "default");
@@ -235,6 +249,7 @@ static int parse_enum(struct avro_parser *parser, const struct json_value *json,
     struct avro_type **ret)
 {
     const struct json_value *symbols = json_member(json, "symbols");
+    struct bytes fallback = json_member_text(json, "default");
     struct arena *arena = &parser->schema->arena;
     struct avro_type *type;
     int status = create_named(parser, AVRO_ENUM, json, space, &type);
@@ -255,6 +270,8 @@ static int parse_enum(struct avro_parser *parser, const struct json_value *json,
         if (!copy)
             return -ENOMEM;
         type->symbols[type->count++] = bytes_of(copy, symbol->text.len);
+        if (fallback.data && bytes_equal(fallback, symbol->text))
+            type->default_symbol = bytes_of(copy, symbol->text.len);
     }
     *ret = type;
     return 0;
@@ -425,6 +442,11 @@ int avro_schema_parse(struct bytes json, const struct bytes *references, size_t 
     }
     *ret = schema;
     return 0;
+}
+
+bool avro_is_record(const struct avro_schema *schema)
+{
+    return avro_record(schema);
 }
 
 void avro_schema_free(struct avro_schema *schema)

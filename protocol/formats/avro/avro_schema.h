@@ -37,8 +37,7 @@ struct avro_type;
 
 /* A field of a record, a branch of a union, or the items of an array or a map. */
 struct avro_field {
-    struct bytes name;
-    struct bytes key; /* a field's name as JSON, with a colon */
+    struct datum_name name;
     struct avro_type *type;
     const struct json_value *default_json; /* valid only while the schema is read */
     struct bytes default_data; /* the default in binary; null if it is missing or invalid */
@@ -52,10 +51,13 @@ struct avro_type {
     size_t size;          /* for fixed: the size in bytes */
     size_t count;         /* number of fields or union branches; 1 for an array or a map */
     struct avro_field *fields;
-    struct bytes *symbols;   /* for an enum: its `count` symbols */
-    struct bytes name;       /* for a record, enum or fixed: the full name */
-    struct tree_node node;   /* in struct avro_parser.names */
-    struct avro_type *older; /* the record that was created before this one */
+    struct bytes *symbols; /* for an enum: its `count` symbols */
+    struct bytes name;     /* for a record, enum or fixed: the full name */
+    const struct bytes *aliases;
+    size_t alias_count;
+    struct bytes default_symbol; /* for an enum: replaces unknown symbols; or null */
+    struct tree_node node;       /* in struct avro_parser.names */
+    struct avro_type *older;     /* the record that was created before this one */
 };
 
 struct avro_schema {
@@ -74,6 +76,13 @@ static inline int avro_null_branch(const struct avro_type *type)
     return -1;
 }
 
+/* Return whether a field is required: it has no default and can't be null. */
+static inline bool avro_is_needed(const struct avro_field *field)
+{
+    return !field->default_data.data && field->type->kind != AVRO_NULL &&
+           avro_null_branch(field->type) < 0;
+}
+
 /* Return the record type at the top of a schema, which may be in a union with null. Returns NULL if
  * there is none. */
 static inline const struct avro_type *avro_record(const struct avro_schema *schema)
@@ -86,7 +95,7 @@ static inline const struct avro_type *avro_record(const struct avro_schema *sche
 
 /* Encode a default value from a schema and append it to `data`. Defaults differ from the JSON of
  * records: bytes are a string of characters up to U+00FF, times are numbers, and a union's value
- * belongs to its first branch. Returns 0, -EINVAL or -ENOMEM. */
+ * belongs to its first matching branch. Returns 0, -EINVAL or -ENOMEM. */
 int avro_encode_default(
     const struct avro_type *type, const struct json_value *value, struct out *data) MUST_CHECK;
 

@@ -9,8 +9,8 @@
 
 #include "protocol/base/varint.h"
 #include "protocol/formats/avro/avro_schema.h"
-#include "protocol/formats/avro/decimal.h"
 #include "protocol/formats/iso_time.h"
+#include "protocol/formats/json/decimal.h"
 #include "protocol/formats/json/record_error.h"
 #include "protocol/formats/uuid_text.h"
 #include "protocol/text/base64.h"
@@ -225,20 +225,13 @@ static int write_enum(
     return write_long(writer, index);
 }
 
-/* Return whether the field is required: it has no default and can't be null. */
-static bool is_needed(const struct avro_field *field)
-{
-    return !field->default_data.data && field->type->kind != AVRO_NULL &&
-           avro_null_branch(field->type) < 0;
-}
-
 struct bytes avro_missing(
     const struct avro_schema *schema, bool (*has)(void *context, struct bytes name), void *context)
 {
     const struct avro_type *type = avro_record(schema);
     for (size_t i = 0; type && i < type->count; i++) {
-        if (is_needed(&type->fields[i]) && !has(context, type->fields[i].name))
-            return type->fields[i].name;
+        if (avro_is_needed(&type->fields[i]) && !has(context, type->fields[i].name.text))
+            return type->fields[i].name.text;
     }
     return bytes_of(NULL, 0);
 }
@@ -251,7 +244,7 @@ static int write_missing(struct avro_writer *writer, const struct avro_field *fi
         return written(writer, output_bytes(&writer->data, field->default_data));
     if (field->type->kind == AVRO_NULL)
         return 0;
-    if (is_needed(field))
+    if (avro_is_needed(field))
         return record_error_set(&writer->error, "is missing and has no default");
     return write_long(writer, null);
 }
@@ -270,7 +263,7 @@ static int write_field(struct avro_writer *writer, const struct avro_field *fiel
 static bool has_field(const struct avro_type *type, struct bytes name)
 {
     for (size_t i = 0; i < type->count; i++) {
-        if (bytes_equal(type->fields[i].name, name))
+        if (bytes_equal(type->fields[i].name.text, name))
             return true;
     }
     return false;
@@ -298,8 +291,8 @@ static int write_record(
     json_each_member(member, value) unused++;
     for (size_t i = 0; i < type->count; i++) {
         const struct avro_field *field = &type->fields[i];
-        const struct json_value *member = json_member_from(value, field->name, &from);
-        int status = write_field(writer, field, field->name, member);
+        const struct json_value *member = json_member_from(value, field->name.text, &from);
+        int status = write_field(writer, field, field->name.text, member);
         if (status)
             return status;
         unused -= member != NULL;
@@ -344,7 +337,7 @@ static bool suits_record(const struct avro_type *type, const struct json_value *
     json_each_member(member, value) unused++;
     for (size_t i = 0; i < type->count; i++) {
         const struct avro_field *field = &type->fields[i];
-        if (json_member_from(value, field->name, &from))
+        if (json_member_from(value, field->name.text, &from))
             unused--;
         else if (!field->default_data.data && avro_null_branch(field->type) < 0)
             return false;
@@ -423,8 +416,12 @@ static int64_t choose_branch(
     enum suits best = SUITS_NOT;
     int64_t branch = -1;
     int null = avro_null_branch(type);
-    if (writer->is_default)
-        return 0;
+    for (size_t i = 0; writer->is_default && i < type->count; i++) {
+        if (suits(type->fields[i].type, value) >= SUITS)
+            return (int64_t)i;
+        if (i == 0 && suits(type->fields[0].type, value) && type->fields[0].type->kind > AVRO_LONG)
+            return 0;
+    }
     if (type->count == 2 && null >= 0)
         return value->kind == JSON_IS_NULL ? null : 1 - null;
     for (size_t i = 0; i < type->count; i++) {

@@ -1,7 +1,7 @@
 /*
- * protobuf.h - converts messages between the binary encoding of Protocol Buffers and JSON.
+ * protobuf.h - decodes and encodes messages in the binary encoding of Protocol Buffers.
  *
- * A schema is the text of a .proto file in the syntax proto2 or proto3.
+ * A schema is the text of a .proto file in the syntax proto2 or proto3, or of edition 2023.
  *
  * | Protobuf | JSON | SQL |
  * |---|---|---|
@@ -27,7 +27,7 @@
 #ifndef PROTOCOL_FORMATS_PROTOBUF_PROTOBUF_H
 #define PROTOCOL_FORMATS_PROTOBUF_PROTOBUF_H
 
-#include "protocol/base/bytes.h"
+#include "protocol/formats/datum.h"
 
 struct protobuf_schema;
 struct protobuf_message; /* belongs to its schema */
@@ -61,11 +61,14 @@ const struct protobuf_message *protobuf_message_by_indexes(
  * path has at most FORMATS_DEPTH_MAX elements. */
 size_t protobuf_message_indexes(const struct protobuf_message *message, int32_t *indexes);
 
-/* Convert the binary message `data` to JSON and append it to `json`. Returns 0, -ENOMEM, or
- * -EBADMSG if the data does not fit the schema or exceeds a limit (output.h). After an error `json`
- * has its old length. */
-int protobuf_to_json(
-    const struct protobuf_message *message, struct bytes data, struct out *json) MUST_CHECK;
+/* Return the name of a message type, with its package and outer messages. */
+struct bytes protobuf_message_name(const struct protobuf_message *message);
+
+/* Decode a message. `as` is another version of its type, or NULL. It selects and names the fields,
+ * which correspond by their numbers. Returns 0, -ENOMEM, or -EBADMSG if the data does not fit the
+ * schema or exceeds a limit. */
+int protobuf_read(const struct protobuf_message *message, const struct protobuf_message *as,
+    struct bytes data, struct datums *ret) MUST_CHECK;
 /* Convert `json` to a binary message and append it to `data`. Returns 0, -ENOMEM, or -EINVAL with a
  * text in `error` that names the field. After an error `data` has its old length. */
 int protobuf_from_json(const struct protobuf_message *message, struct bytes json, struct out *data,

@@ -37,7 +37,7 @@ static const struct {
     { "google/protobuf/empty.proto", PROTOBUF("message Empty {}") },
     { "google/protobuf/field_mask.proto",
         PROTOBUF("message FieldMask { repeated string paths = 1; }") },
-    { "google/protobuf/descriptor.proto", "" }, /* it defines only options, which are skipped */
+    { "google/protobuf/descriptor.proto", "" }, /* see protobuf_field.undefined */
     { "google/type/date.proto",
         TYPE("message Date { int32 year = 1; int32 month = 2; int32 day = 3; }") },
     { "google/type/timeofday.proto", TYPE("message TimeOfDay { int32 hours = 1; int32 minutes = 2; "
@@ -63,6 +63,68 @@ static const struct {
     { "google/type/decimal.proto", TYPE("message Decimal { string value = 1; }") },
     { "google/type/fraction.proto",
         TYPE("message Fraction { int64 numerator = 1; int64 denominator = 2; }") },
+    { "google/type/calendar_period.proto",
+        TYPE("enum CalendarPeriod { CALENDAR_PERIOD_UNSPECIFIED = 0; DAY = 1; WEEK = 2; FORTNIGHT "
+             "= 3; MONTH = 4; QUARTER = 5; HALF = 6; YEAR = 7; }") },
+    { "google/type/color.proto",
+        TYPE(
+            "import \"google/protobuf/wrappers.proto\"; message Color { float red = 1; float green "
+            "= 2; float blue = 3; google.protobuf.FloatValue alpha = 4; }") },
+    { "google/type/expr.proto",
+        TYPE("message Expr { string expression = 1; string title = 2; string description = 3; "
+             "string location = 4; }") },
+    { "google/type/interval.proto",
+        TYPE("import \"google/protobuf/timestamp.proto\"; message Interval { "
+             "google.protobuf.Timestamp start_time = 1; google.protobuf.Timestamp end_time = 2; "
+             "}") },
+    { "google/type/localized_text.proto",
+        TYPE("message LocalizedText { string text = 1; string language_code = 2; }") },
+    { "google/type/phone_number.proto",
+        TYPE("message PhoneNumber { message ShortCode { string region_code = 1; string number = 2;"
+             " } oneof kind { string e164_number = 1; ShortCode short_code = 2; } string extension"
+             " = 3; }") },
+    { "google/type/postal_address.proto",
+        TYPE("message PostalAddress { int32 revision = 1; string region_code = 2; string "
+             "language_code = 3; string postal_code = 4; string sorting_code = 5; string "
+             "administrative_area = 6; string locality = 7; string sublocality = 8; repeated "
+             "string address_lines = 9; repeated string recipients = 10; string organization = 11;"
+             " }") },
+    { "google/type/quaternion.proto",
+        TYPE("message Quaternion { double x = 1; double y = 2; double z = 3; double w = 4; }") },
+    { "google/protobuf/api.proto",
+        PROTOBUF(
+            "import \"google/protobuf/source_context.proto\"; import "
+            "\"google/protobuf/type.proto\"; "
+            "message Api { string name = 1; repeated Method methods = 2; repeated Option options "
+            "= 3; string version = 4; SourceContext source_context = 5; repeated Mixin mixins = "
+            "6; Syntax syntax = 7; string edition = 8; } message Method { string name = 1; string"
+            " request_type_url = 2; bool request_streaming = 3; string response_type_url = 4; "
+            "bool response_streaming = 5; repeated Option options = 6; Syntax syntax = 7; string "
+            "edition = 8; } message Mixin { string name = 1; string root = 2; }") },
+    { "google/protobuf/source_context.proto",
+        PROTOBUF("message SourceContext { string file_name = 1; }") },
+    { "google/protobuf/type.proto",
+        PROTOBUF(
+            "import \"google/protobuf/any.proto\"; import "
+            "\"google/protobuf/source_context.proto\"; "
+            "message Type { string name = 1; repeated Field fields = 2; repeated string oneofs = "
+            "3; repeated Option options = 4; SourceContext source_context = 5; Syntax syntax = 6;"
+            " string edition = 7; } message Field { enum Kind { TYPE_UNKNOWN = 0; TYPE_DOUBLE = "
+            "1; TYPE_FLOAT = 2; TYPE_INT64 = 3; TYPE_UINT64 = 4; TYPE_INT32 = 5; TYPE_FIXED64 = "
+            "6; TYPE_FIXED32 = 7; TYPE_BOOL = 8; TYPE_STRING = 9; TYPE_GROUP = 10; TYPE_MESSAGE ="
+            " 11; TYPE_BYTES = 12; TYPE_UINT32 = 13; TYPE_ENUM = 14; TYPE_SFIXED32 = 15; "
+            "TYPE_SFIXED64 = 16; TYPE_SINT32 = 17; TYPE_SINT64 = 18; } enum Cardinality { "
+            "CARDINALITY_UNKNOWN = 0; CARDINALITY_OPTIONAL = 1; CARDINALITY_REQUIRED = 2; "
+            "CARDINALITY_REPEATED = 3; } Kind kind = 1; Cardinality cardinality = 2; int32 number"
+            " = 3; string name = 4; string type_url = 6; int32 oneof_index = 7; bool packed = 8; "
+            "repeated Option options = 9; string json_name = 10; string default_value = 11; } "
+            "message Enum { string name = 1; repeated EnumValue enumvalue = 2; repeated Option "
+            "options = 3; SourceContext source_context = 4; Syntax syntax = 5; string edition = "
+            "6; } message EnumValue { string name = 1; int32 number = 2; repeated Option options "
+            "= 3; } message Option { string name = 1; Any value = 2; } enum Syntax { "
+            "SYNTAX_PROTO2 = 0; SYNTAX_PROTO3 = 1; SYNTAX_EDITIONS = 2; }") },
+    { "confluent/type/variant.proto",
+        FILE_OF("confluent.type", "message Variant { bytes metadata = 1; bytes value = 2; }") },
     { "confluent/meta.proto", "" }, /* empty: it defines only options */
     { "confluent/type/decimal.proto", DECIMAL },
     { "confluent/types/decimal.proto", "import \"confluent/type/decimal.proto\";" },

@@ -18,7 +18,7 @@ static void write_message(struct columns *columns, const struct protobuf_message
     } else {
         out_text(columns->text, "STRUCT<");
         for (const struct protobuf_field *field = message->fields; field; field = field->next) {
-            columns_name(columns, field->name, index++);
+            columns_name(columns, field->name.text, index++);
             write_field(columns, field);
         }
         out_text(columns->text, ">");
@@ -69,7 +69,7 @@ void protobuf_columns(const struct protobuf_message *message, struct out *text)
     if (message->form != FORM_OBJECT || !columns_enter(&columns, &level, message))
         return;
     for (const struct protobuf_field *field = message->fields; field; field = field->next) {
-        columns_name(&columns, field->name, index++);
+        columns_name(&columns, field->name.text, index++);
         write_field(&columns, field);
     }
     columns_leave(&columns, &level);

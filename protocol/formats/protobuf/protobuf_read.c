@@ -1,5 +1,5 @@
 /*
- * Converts Protobuf's binary encoding to JSON. See protobuf.h.
+ * Decodes Protobuf's binary encoding. See protobuf.h.
  *
  * The fields of a message can come in any order, and each can occur several times. So a message is
  * read twice. The first pass notes where each field occurs, in an array of struct mark. The second
@@ -18,7 +18,6 @@
 
 #include "protocol/base/mem.h"
 #include "protocol/base/varint.h"
-#include "protocol/formats/json/json_write.h"
 #include "protocol/formats/protobuf/protobuf_schema.h"
 
 enum { FIRST_MARKS = 512 };
@@ -34,8 +33,9 @@ struct mark {
 struct protobuf_reader {
     const uint8_t *data;
     size_t len;
-    struct output json;
-    struct mark *marks; /* marks[0] is unused, so that index 0 can mean none */
+    struct datums *to;
+    const struct protobuf_message *as; /* the reader's type of the next message; or NULL */
+    struct mark *marks;                /* marks[0] is unused, so that index 0 can mean none */
     uint32_t count, capacity;
     int depth;
     struct mark first_marks[FIRST_MARKS];
@@ -54,7 +54,7 @@ static uint32_t add_marks(struct protobuf_reader *reader, uint32_t count)
         struct mark *marks =
             mem_try_realloc(first ? NULL : reader->marks, capacity * sizeof(struct mark));
         if (!marks) {
-            reader->json.no_memory = true;
+            reader->to->no_memory = true;
             return 0;
         }
         if (first)
@@ -202,69 +202,69 @@ static bool mark_fields(struct protobuf_reader *reader, const struct protobuf_me
             continue;
         /* A repeated number field may be packed, whatever the schema says. A value with any other
          * wrong wire type is skipped like an unknown field. */
-        bool fits =
-            wire == protobuf_wire_of(field->kind) || (field->repeated && wire == WIRE_BYTES);
+        bool fits = wire == protobuf_wire_of(field->kind) ||
+                    (field->repeated && wire == WIRE_BYTES) || field->undefined;
         if (fits && !mark_field(reader, message, slots, field, from))
             return false;
     }
     return true;
 }
 
-static bool write_enum(struct output *json, const struct protobuf_enum *enumeration, int32_t number)
+static struct datum enum_of(const struct protobuf_enum *enumeration, int32_t number)
 {
     if (enumeration->is_null)
-        return json_add_null(json);
+        return (struct datum){ .kind = DATUM_NULL };
     for (size_t i = 0; i < enumeration->count; i++) {
         if (enumeration->values[i].number == number)
-            return json_add_string(json, enumeration->values[i].name);
+            return (struct datum){ .kind = DATUM_STRING, .bytes = enumeration->values[i].name };
     }
-    return output_byte(json, '"') && json_add_int(json, number) && output_byte(json, '"');
+    return (struct datum){ .kind = DATUM_NUMBERED, .i = number };
 }
 
-/* Write a numeric field as JSON, given its raw bits from the wire. */
-static bool write_bits(struct output *json, const struct protobuf_field *field, uint64_t bits)
+/* Return the value of a numeric field, given its raw bits from the wire. */
+static struct datum number_of(const struct protobuf_field *field, uint64_t bits)
 {
+    struct datum datum = { .kind = DATUM_INT, .u = bits };
     uint32_t half = (uint32_t)bits;
     float single;
-    double number;
     switch (field->kind) {
-    case PROTOBUF_FLOAT: memcpy(&single, &half, sizeof(half)); return json_add_float(json, single);
-    case PROTOBUF_DOUBLE:
-        memcpy(&number, &bits, sizeof(bits));
-        return json_add_double(json, number);
+    case PROTOBUF_FLOAT:
+        memcpy(&single, &half, sizeof(half));
+        return (struct datum){ .kind = DATUM_FLOAT, .d = (double)single };
+    case PROTOBUF_DOUBLE: datum.kind = DATUM_DOUBLE; break;
     case PROTOBUF_INT32:
-    case PROTOBUF_SFIXED32: return json_add_int(json, (int32_t)half);
-    case PROTOBUF_INT64:
-    case PROTOBUF_SFIXED64: return json_add_int(json, (int64_t)bits);
+    case PROTOBUF_SFIXED32: datum.i = (int32_t)half; break;
     case PROTOBUF_UINT32:
-    case PROTOBUF_FIXED32: return json_add_uint(json, half);
+    case PROTOBUF_FIXED32: datum.i = half; break;
     case PROTOBUF_UINT64:
-    case PROTOBUF_FIXED64: return json_add_uint(json, bits);
-    case PROTOBUF_SINT32: return json_add_int(json, varint_unzigzag(half));
-    case PROTOBUF_SINT64: return json_add_int(json, varint_unzigzag(bits));
-    case PROTOBUF_BOOL: return json_add_bool(json, bits != 0);
-    case PROTOBUF_ENUM: return write_enum(json, field->enumeration, (int32_t)half);
+    case PROTOBUF_FIXED64: datum.kind = DATUM_UINT; break;
+    case PROTOBUF_SINT32: datum.i = varint_unzigzag(half); break;
+    case PROTOBUF_SINT64: datum.i = varint_unzigzag(bits); break;
+    case PROTOBUF_BOOL: return (struct datum){ .kind = DATUM_BOOLEAN, .i = bits != 0 };
+    case PROTOBUF_ENUM: return enum_of(field->enumeration, (int32_t)half);
+    case PROTOBUF_INT64:
+    case PROTOBUF_SFIXED64:
     case PROTOBUF_STRING:
     case PROTOBUF_BYTES:
     case PROTOBUF_MESSAGE: break;
     }
-    return false;
+    return datum;
 }
 
-/* Convert the encoded number at *at to JSON, and move *at past it. */
+/* Add the encoded number at *at, and move *at past it. */
 static bool write_number(
-    struct output *json, const struct protobuf_field *field, const uint8_t **at, const uint8_t *end)
+    struct datums *to, const struct protobuf_field *field, const uint8_t **at, const uint8_t *end)
 {
     enum protobuf_wire wire = protobuf_wire_of(field->kind);
     uint64_t bits;
     size_t size = wire == WIRE_64_BITS ? 8 : 4;
     if (wire == WIRE_VARINT)
-        return read_number(at, end, &bits) && write_bits(json, field, bits);
+        return read_number(at, end, &bits) && datums_add(to, number_of(field, bits));
     if ((size_t)(end - *at) < size)
         return false;
     bits = wire == WIRE_64_BITS ? le_get64(*at) : le_get32(*at);
     *at += size;
-    return write_bits(json, field, bits);
+    return datums_add(to, number_of(field, bits));
 }
 
 /* Return the bytes of a field occurrence, without its tag and length prefix, and set *ret_wire.
@@ -292,35 +292,35 @@ static bool write_single(
         return write_message(reader, field->message, occurrence, !field->repeated);
     struct bytes value = value_at(reader, occurrence, &wire);
     if (field->kind == PROTOBUF_STRING)
-        return json_add_string(&reader->json, value);
+        return datums_add(reader->to, (struct datum){ .kind = DATUM_STRING, .bytes = value });
     if (field->kind == PROTOBUF_BYTES)
-        return json_add_base64(&reader->json, value);
-    return write_number(&reader->json, field, &value.data, bytes_end(value));
+        return datums_add(reader->to, (struct datum){ .kind = DATUM_BYTES, .bytes = value });
+    return write_number(reader->to, field, &value.data, bytes_end(value));
 }
 
 /* Write a list or a map. */
 static bool write_list(
     struct protobuf_reader *reader, const struct protobuf_field *field, uint32_t occurrence)
 {
-    struct output *json = &reader->json;
+    size_t index = reader->to->count;
     bool is_number = protobuf_wire_of(field->kind) != WIRE_BYTES;
-    if (!output_byte(json, field->is_map ? '{' : '['))
+    if (!datums_add(reader->to, field->absent))
         return false;
     for (; occurrence; occurrence = reader->marks[occurrence].next) {
         enum protobuf_wire wire;
         struct bytes value = value_at(reader, occurrence, &wire);
         const uint8_t *at = value.data, *end = bytes_end(value);
         if (!is_number || wire != WIRE_BYTES) {
-            if (!write_single(reader, field, occurrence) || !output_byte(json, ','))
+            if (!write_single(reader, field, occurrence))
                 return false;
             continue;
         }
         while (at < end) {
-            if (!write_number(json, field, &at, end) || !output_byte(json, ','))
+            if (!write_number(reader->to, field, &at, end))
                 return false;
         }
     }
-    return json_close(json, field->is_map ? '}' : ']');
+    return datums_close(reader->to, index);
 }
 
 /* Return the mark of a field if it is set, otherwise NULL. */
@@ -338,7 +338,9 @@ static bool write_field(struct protobuf_reader *reader, const struct protobuf_me
 {
     const struct mark *set = find_set(reader, message, slots, field);
     if (!set)
-        return output_bytes(&reader->json, field->absent);
+        return datums_add(reader->to, field->absent);
+    if (field->undefined)
+        return datums_add(reader->to, (struct datum){ .kind = DATUM_UNDEFINED });
     if (field->repeated)
         return write_list(reader, field, set->at);
     /* If a field occurs several times, the last scalar counts, and messages are merged. */
@@ -367,29 +369,55 @@ static bool write_timestamp(
     int32_t ns = (int32_t)timestamp_part(reader, message, slots, nanos);
     return ns >= 0 && ns < 1000000000 && !__builtin_mul_overflow(ms, INT64_C(1000), &ms) &&
            !__builtin_add_overflow(ms, INT64_C(1) * ns / 1000000, &ms) &&
-           json_add_time(&reader->json, ms);
+           datums_add(reader->to,
+               (struct datum){
+                   .kind = DATUM_TIMESTAMP, .scale = 1000, .time = { ms, ns % 1000000 } });
 }
 
-/* Write the entry of a map as a member. */
+/* Write the key and the value of a map's entry. */
 static bool write_entry(
     struct protobuf_reader *reader, const struct protobuf_message *message, uint32_t slots)
 {
     const struct protobuf_field *key = message->fields, *value = key->next;
-    struct output *json = &reader->json;
-    const char *quote = key->kind == PROTOBUF_STRING ? "" : "\"";
-    if (!output_bytes(json, bytes_text(quote)) || !write_field(reader, message, slots, key) ||
-        !output_bytes(json, bytes_text(quote)) || !output_byte(json, ':'))
+    if (key->kind == PROTOBUF_MESSAGE || !write_field(reader, message, slots, key))
         return false;
+    reader->as = reader->as ? reader->as->fields->next->message : NULL;
     if (value->kind == PROTOBUF_MESSAGE && !find_set(reader, message, slots, value))
         return write_message(reader, value->message, 0, false);
     return write_field(reader, message, slots, value);
 }
 
-/* Run the second pass: write a message as JSON after mark_fields has located its fields. */
+/* Write the fields of the reader's type, from those of the message with the same numbers. */
+static bool write_record(
+    struct protobuf_reader *reader, const struct protobuf_message *message, uint32_t slots)
+{
+    const struct protobuf_message *as = reader->as;
+    struct datums *to = reader->to;
+    size_t index = to->count;
+    uint32_t last = 0;
+    if (!datums_add(to, (struct datum){ .kind = (as ? as : message)->record_kind }))
+        return false;
+    for (const struct protobuf_field *wanted = (as ? as : message)->fields; wanted;
+         wanted = wanted->next) {
+        const struct protobuf_field *field =
+            as ? find_field(message, wanted->number, &last) : wanted;
+        size_t at = to->count;
+        reader->as = as ? wanted->message : NULL;
+        if (field ? !write_field(reader, message, slots, field) : !datums_add(to, wanted->absent))
+            return false;
+        to->values[at].name = &wanted->name;
+    }
+    return datums_close(to, index);
+}
+
+/* Run the second pass: write a message after mark_fields has located its fields. */
 static bool write_marked(
     struct protobuf_reader *reader, const struct protobuf_message *message, uint32_t slots)
 {
     const struct protobuf_field *field = message->fields;
+    if (reader->as == message || (reader->as && reader->as->form != message->form) ||
+        (message->form != FORM_OBJECT && message->form != FORM_ENTRY))
+        reader->as = NULL;
     switch (message->form) {
     case FORM_TIMESTAMP: return write_timestamp(reader, message, slots);
     case FORM_BARE: return write_field(reader, message, slots, field);
@@ -397,25 +425,20 @@ static bool write_marked(
     case FORM_VALUE:
         while (field && !find_set(reader, message, slots, field))
             field = field->next;
-        return field ? write_field(reader, message, slots, field) : json_add_null(&reader->json);
+        return field ? write_field(reader, message, slots, field)
+                     : datums_add(reader->to, (struct datum){ .kind = DATUM_NULL });
     case FORM_OBJECT: break;
     }
-    if (!output_byte(&reader->json, '{'))
-        return false;
-    for (; field; field = field->next) {
-        if (!output_bytes(&reader->json, field->key) ||
-            !write_field(reader, message, slots, field) || !output_byte(&reader->json, ','))
-            return false;
-    }
-    return json_close(&reader->json, '}');
+    return write_record(reader, message, slots);
 }
 
-/* Write an embedded message as JSON. With `all_parts`, merge the later occurrences of the same
+/* Write an embedded message. With `all_parts`, merge the later occurrences of the same
  * field into it. If `occurrence` is 0, write an empty message. */
 static bool write_message(struct protobuf_reader *reader, const struct protobuf_message *message,
     uint32_t occurrence, bool all_parts)
 {
     uint32_t slots = add_marks(reader, message->field_count + message->oneof_count);
+    const struct protobuf_message *as = reader->as; /* the next item of a list needs it again */
     bool ok = slots && ++reader->depth <= FORMATS_DEPTH_MAX;
     while (ok && occurrence) {
         enum protobuf_wire wire;
@@ -426,30 +449,31 @@ static bool write_message(struct protobuf_reader *reader, const struct protobuf_
     ok = ok && write_marked(reader, message, slots);
     reader->count = slots;
     reader->depth--;
+    reader->as = as;
     return ok;
 }
 
-int protobuf_to_json(const struct protobuf_message *message, struct bytes data, struct out *json)
+int protobuf_read(const struct protobuf_message *message, const struct protobuf_message *as,
+    struct bytes data, struct datums *ret)
 {
     struct protobuf_reader reader;
-    size_t len = json->len;
+    ret->count = 0;
+    ret->no_memory = false;
     /* Do not zero reader.first_marks: add_marks clears each mark before its use. */
     reader.data = data.data;
     reader.len = data.len;
-    reader.json = output_to(json);
+    reader.to = ret;
+    reader.as = as;
     reader.marks = reader.first_marks;
     reader.count = 1;
     reader.capacity = FIRST_MARKS;
     reader.depth = 1;
-    if (!data.data || data.len > FORMATS_LEN_MAX)
+    if (!data.data || data.len > FORMATS_LEN_MAX || message->form == FORM_ENTRY)
         return -EBADMSG;
     uint32_t slots = add_marks(&reader, message->field_count + message->oneof_count);
     bool ok = slots && mark_fields(&reader, message, slots, data.data, bytes_end(data)) &&
               write_marked(&reader, message, slots);
     if (reader.marks != reader.first_marks)
         mem_free(reader.marks);
-    if (ok)
-        return 0;
-    json->len = len;
-    return output_status(&reader.json);
+    return ok ? 0 : ret->no_memory ? -ENOMEM : -EBADMSG;
 }

@@ -11,7 +11,6 @@
 #include <errno.h>
 
 #include "protocol/base/mem.h"
-#include "protocol/formats/json/json_write.h"
 
 enum {
     SCHEMA_MEMORY_MAX = 64 << 20,
@@ -117,11 +116,37 @@ static int parse_enum(struct protobuf_parser *parser, const struct protobuf_mess
     return status;
 }
 
-/* Parse one option of a field. Only `packed` and `default` have an effect. */
+/* Read the name and value of an option if it is a feature that changes the encoding, and apply it
+ * to `field`. Returns 1 for other options. The value stays the next token. */
+static int parse_feature(struct protobuf_parser *parser, struct protobuf_field *field)
+{
+    bool presence = protobuf_is(parser, "features.field_presence");
+    bool packing = protobuf_is(parser, "features.repeated_field_encoding");
+    if (protobuf_is(parser, "features"))
+        return protobuf_failed(parser, "write each feature as features.NAME = VALUE");
+    if (!presence && !packing && !protobuf_is(parser, "features.message_encoding"))
+        return 1;
+    int status = protobuf_next(parser);
+    if (!status)
+        status = protobuf_expect(parser, "=");
+    if (!status && protobuf_is(parser, "DELIMITED"))
+        return protobuf_failed(parser, "the message_encoding DELIMITED is not supported");
+    if (presence) {
+        field->implicit = protobuf_is(parser, "IMPLICIT");
+        field->required = protobuf_is(parser, "LEGACY_REQUIRED");
+    }
+    if (packing)
+        field->packed = protobuf_is(parser, "PACKED");
+    return status;
+}
+
+/* Parse one option of a field. Only `packed`, `default` and features have an effect. */
 static int parse_option(struct protobuf_parser *parser, struct protobuf_field *field)
 {
     bool packed = protobuf_is(parser, "packed"), is_default = protobuf_is(parser, "default");
-    int status = protobuf_next(parser), depth = 0;
+    int status = parse_feature(parser, field), depth = 0;
+    if (status > 0)
+        status = protobuf_next(parser);
     if (!status && protobuf_is(parser, "=") && (packed || is_default)) {
         status = protobuf_next(parser);
         const uint8_t *from = parser->token.text.data;
@@ -142,19 +167,10 @@ static int parse_option(struct protobuf_parser *parser, struct protobuf_field *f
     return status;
 }
 
-/* Set field->name to a copy of the name, and field->key to its JSON form, "name":. */
 static int set_name(struct protobuf_parser *parser, struct protobuf_field *field, struct bytes name)
 {
-    char *key = arena_alloc(&parser->schema->arena, name.len + 3);
-    if (!key)
-        return -ENOMEM;
-    /* No escaping is needed: a name has only letters, digits and underscores. */
-    key[0] = '"';
-    memcpy(key + 1, name.data, name.len);
-    memcpy(key + 1 + name.len, "\":", 2);
-    field->name = bytes_of(key + 1, name.len);
-    field->key = bytes_of(key, name.len + 3);
-    return 0;
+    field->name.text = bytes_of(arena_copy(&parser->schema->arena, name.data, name.len), name.len);
+    return field->name.text.data ? 0 : -ENOMEM;
 }
 
 /* Read the rest of a field after its type: "NAME = NUMBER [OPTIONS];" */
@@ -272,8 +288,8 @@ static int parse_field(struct protobuf_parser *parser, struct block *block, uint
     field->repeated = repeated;
     field->required = required;
     field->oneof = oneof;
-    field->implicit = parser->proto3 && !repeated && !optional && !oneof;
-    field->packed = parser->proto3 && repeated;
+    field->implicit = parser->implicit && !repeated && !optional && !oneof;
+    field->packed = parser->packs && repeated;
     return parse_field_rest(parser, block, field);
 }
 
@@ -293,6 +309,28 @@ static int parse_oneof(struct protobuf_parser *parser, struct block *block)
 
 static int parse_message(struct protobuf_parser *parser, struct block *outer);
 
+/* Read an option of a message or a file. Only map_entry and features have an effect. */
+static int parse_block_option(struct protobuf_parser *parser, const struct block *block)
+{
+    struct protobuf_message *message = block->message;
+    struct protobuf_field defaults = { .implicit = parser->implicit, .packed = parser->packs };
+    int status = protobuf_next(parser);
+    if (!status)
+        status = parse_feature(parser, &defaults);
+    if (!status && (message || block->messages))
+        return protobuf_failed(parser, "the features of a file must precede its messages");
+    parser->implicit = defaults.implicit;
+    parser->packs = defaults.packed;
+    status = status > 0 ? 0 : status;
+    if (!status && message && protobuf_is(parser, "map_entry")) {
+        status = protobuf_next(parser);
+        if (!status)
+            status = protobuf_expect(parser, "=");
+        message->map_entry = protobuf_is(parser, "true");
+    }
+    return status ? status : protobuf_skip_statement(parser);
+}
+
 /* Read a statement that is valid both in a file and in a message. Returns 1 for other
  * statements. */
 static int parse_common(struct protobuf_parser *parser, struct block *block)
@@ -304,7 +342,9 @@ static int parse_common(struct protobuf_parser *parser, struct block *block)
             return status;
         return is_message ? parse_message(parser, block) : parse_enum(parser, block->message);
     }
-    if (protobuf_is(parser, "option") || protobuf_is(parser, "extend") || protobuf_is(parser, ";"))
+    if (protobuf_is(parser, "option"))
+        return parse_block_option(parser, block);
+    if (protobuf_is(parser, "extend") || protobuf_is(parser, ";"))
         return protobuf_skip_statement(parser);
     return 1;
 }
@@ -390,8 +430,8 @@ static int parse_import(struct protobuf_parser *parser)
     return protobuf_next(parser);
 }
 
-/* Read `syntax = "proto3";` after its first word. */
-static int parse_syntax(struct protobuf_parser *parser)
+/* Read `syntax = "proto3";` or `edition = "2023";` after its first word. */
+static int parse_syntax(struct protobuf_parser *parser, bool edition)
 {
     struct bytes syntax = { 0 };
     int status = protobuf_expect(parser, "=");
@@ -399,8 +439,12 @@ static int parse_syntax(struct protobuf_parser *parser)
         status = protobuf_take(parser, TOKEN_STRING, "a string", &syntax);
     if (status)
         return status;
-    parser->proto3 = bytes_equal_text(syntax, "proto3");
-    if (!parser->proto3 && !bytes_equal_text(syntax, "proto2"))
+    parser->implicit = bytes_equal_text(syntax, "proto3");
+    parser->packs = parser->implicit || edition;
+    if (edition && !bytes_equal_text(syntax, "2023"))
+        return protobuf_failed(parser, "the edition '%.*s' is not supported, only 2023",
+            (int)syntax.len, (const char *)syntax.data);
+    if (!parser->packs && !bytes_equal_text(syntax, "proto2"))
         return protobuf_failed(parser, "the syntax '%.*s' is not supported, only proto2 and proto3",
             (int)syntax.len, (const char *)syntax.data);
     return protobuf_expect(parser, ";");
@@ -411,9 +455,8 @@ static int parse_file_statement(struct protobuf_parser *parser, struct block *bl
     int status = parse_common(parser, block);
     if (status <= 0)
         return status;
-    bool syntax = protobuf_is(parser, "syntax"), package = protobuf_is(parser, "package");
-    if (protobuf_is(parser, "edition"))
-        return protobuf_failed(parser, "editions are not supported, only proto2 and proto3");
+    bool edition = protobuf_is(parser, "edition"), package = protobuf_is(parser, "package");
+    bool syntax = edition || protobuf_is(parser, "syntax");
     if (protobuf_is(parser, "service"))
         return protobuf_skip_statement(parser);
     if (!syntax && !package && !protobuf_is(parser, "import"))
@@ -424,28 +467,32 @@ static int parse_file_statement(struct protobuf_parser *parser, struct block *bl
     if (status)
         return status;
     if (syntax)
-        return parse_syntax(parser);
+        return parse_syntax(parser, edition);
     if (!package)
         return parse_import(parser);
     status = protobuf_take(parser, TOKEN_NAME, "the name of the package", &parser->package);
     return status ? status : protobuf_expect(parser, ";");
 }
 
+bool protobuf_has_read(const struct protobuf_parser *parser, struct bytes name)
+{
+    const struct protobuf_seen *seen = parser->seen;
+    while (seen && !bytes_equal(seen->name, name))
+        seen = seen->older;
+    return seen;
+}
+
 /* Set *ret to whether the file was parsed before, and add it to the list of parsed files. */
 static int file_seen(struct protobuf_parser *parser, struct bytes name, bool *ret)
 {
-    for (const struct protobuf_seen *seen = parser->seen; seen; seen = seen->older) {
-        if (bytes_equal(seen->name, name)) {
-            *ret = true;
-            return 0;
-        }
-    }
+    *ret = protobuf_has_read(parser, name);
+    if (*ret)
+        return 0;
     struct protobuf_seen *seen = arena_alloc(&parser->schema->arena, sizeof(*seen));
     if (!seen)
         return -ENOMEM;
     *seen = (struct protobuf_seen){ name, parser->seen };
     parser->seen = seen;
-    *ret = false;
     return 0;
 }
 
@@ -462,10 +509,10 @@ static int parse_file(
         return protobuf_failed(parser, "the file is too large or not in UTF-8");
     parser->file = name;
     parser->package = bytes_of("", 0);
-    parser->at = text.data;
+    parser->at = text.data + (bytes_begin_with(text, bytes_text("\xef\xbb\xbf")) ? 3 : 0);
     parser->end = bytes_end(text);
     parser->line = 1;
-    parser->proto3 = false;
+    parser->implicit = parser->packs = false;
     status = protobuf_next(parser);
     while (!status && parser->token.kind != TOKEN_END)
         status = parse_file_statement(parser, &block);
@@ -533,6 +580,11 @@ const struct protobuf_message *protobuf_message_by_indexes(
         message = found;
     }
     return message;
+}
+
+struct bytes protobuf_message_name(const struct protobuf_message *message)
+{
+    return message->name;
 }
 
 size_t protobuf_message_indexes(const struct protobuf_message *message, int32_t *indexes)

@@ -37,7 +37,7 @@ enum protobuf_wire {
     WIRE_32_BITS = 5,
 };
 
-/* How a message type is written in JSON. Some well-known types are not written as objects. */
+/* What a message type is decoded to. Some well-known types are not records. */
 enum protobuf_form {
     FORM_OBJECT,
     FORM_TIMESTAMP,
@@ -56,8 +56,7 @@ struct protobuf_enum {
 };
 
 struct protobuf_field {
-    struct bytes name;
-    struct bytes key; /* the name as JSON, with a colon */
+    struct datum_name name;
     uint32_t number;
     enum protobuf_kind kind;
     bool repeated, is_map, packed, required;
@@ -66,7 +65,8 @@ struct protobuf_field {
     uint32_t slot;                          /* index of the field in its message, in schema order */
     const struct protobuf_message *message; /* the message type, or a map's entry type */
     const struct protobuf_enum *enumeration;
-    struct bytes absent;    /* JSON for a field that is not set */
+    bool undefined;         /* its type is one of descriptor.proto that is not built in */
+    struct datum absent;    /* the value of a field that is not set */
     struct bytes type_name; /* only while the schema is read */
     struct bytes default_text;
     struct protobuf_field *next;
@@ -75,14 +75,16 @@ struct protobuf_field {
 struct protobuf_message {
     struct bytes name; /* full name, with package and outer messages */
     enum protobuf_form form;
+    uint8_t record_kind; /* for FORM_OBJECT: DATUM_RECORD, or a later enum datum_kind */
     uint32_t field_count, oneof_count;
     struct protobuf_field *fields;     /* a list, in the order of the schema */
     struct protobuf_field **by_number; /* the fields, sorted by field number */
     struct protobuf_message *parent;   /* NULL for a top-level message */
     struct protobuf_message *inner;    /* nested messages, linked by `next` */
     struct protobuf_message *next;
-    int32_t index; /* position among the messages of its parent */
-    bool builtin;  /* defined in a built-in file */
+    int32_t index;  /* position among the messages of its parent */
+    bool builtin;   /* defined in a built-in file */
+    bool map_entry; /* it has this option */
 };
 
 /* The name of a message or an enum. */
@@ -116,7 +118,8 @@ struct protobuf_parser {
     struct bytes file, package;
     const uint8_t *at, *end;
     int line, depth;
-    bool proto3, builtin;
+    bool implicit, packs; /* the defaults for the file's fields */
+    bool builtin;
     struct protobuf_token {
         enum protobuf_token_kind {
             TOKEN_END,
@@ -153,6 +156,8 @@ size_t protobuf_unescape(struct bytes text, uint8_t *to);
 
 /* Resolve the type names of all fields, and complete the message types. */
 int protobuf_link(struct protobuf_parser *parser) MUST_CHECK;
+/* Return whether a file was read. protobuf_schema.c */
+bool protobuf_has_read(const struct protobuf_parser *parser, struct bytes name);
 /* Return the text of a built-in file, or null. */
 struct bytes protobuf_builtin(struct bytes name);
 

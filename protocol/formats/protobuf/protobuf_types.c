@@ -6,7 +6,6 @@
 #include <stdlib.h>
 
 #include "protocol/formats/json/json_read.h"
-#include "protocol/formats/json/json_write.h"
 #include "protocol/formats/protobuf/protobuf_schema.h"
 
 static PRINTF_LIKE(2, 3) int link_failed(struct protobuf_parser *parser, const char *format, ...)
@@ -70,18 +69,33 @@ static int link_type(struct protobuf_parser *parser, const struct protobuf_messa
     }
     const struct protobuf_symbol *symbol =
         find_symbol(parser->schema, message->name, field->type_name);
+    /* Files that define options use types of descriptor.proto, but records hardly ever do. */
+    field->undefined =
+        !symbol && memmem(field->type_name.data, field->type_name.len, "google.protobuf.", 16) &&
+        protobuf_has_read(parser, bytes_text("google/protobuf/descriptor.proto"));
+    if (field->undefined) {
+        field->kind = PROTOBUF_STRING;
+        field->implicit = false;
+        field->default_text = bytes_of(NULL, 0);
+        return 0;
+    }
     if (!symbol)
         return link_failed(parser, "the type '%.*s' of the field '%.*s.%.*s' is not defined",
             (int)field->type_name.len, (const char *)field->type_name.data, (int)message->name.len,
-            (const char *)message->name.data, (int)field->name.len, (const char *)field->name.data);
+            (const char *)message->name.data, (int)field->name.text.len,
+            (const char *)field->name.text.data);
     field->kind = symbol->message ? PROTOBUF_MESSAGE : PROTOBUF_ENUM;
     field->message = symbol->message;
     field->enumeration = symbol->enumeration;
+    field->is_map = field->message && field->message->form == FORM_ENTRY;
+    if (field->is_map && !field->repeated)
+        return link_failed(parser, "the field '%.*s' has map entries, but is not repeated",
+            (int)field->name.text.len, (const char *)field->name.text.data);
     return 0;
 }
 
-/* Write the default value of a numeric field as JSON. */
-static bool write_number(struct output *json, enum protobuf_kind kind, struct bytes text)
+/* Read the default value of a numeric field. */
+static bool read_number(enum protobuf_kind kind, struct bytes text, struct datum *ret)
 {
     char copy[64], *end;
     size_t len = 0;
@@ -99,65 +113,61 @@ static bool write_number(struct output *json, enum protobuf_kind kind, struct by
                                      : -(double)INFINITY;
         else if (json_to_double(&number, &value))
             return false;
-        return json_add_double(json, value);
+        *ret = (struct datum){ .kind = DATUM_DOUBLE, .d = value };
+        return true;
     }
     errno = 0;
-    if (copy[0] == '-') {
-        long long value = strtoll(copy, &end, 0);
-        return !*end && !errno && json_add_int(json, value);
-    }
-    unsigned long long value = strtoull(copy, &end, 0);
-    return len && !*end && !errno && json_add_uint(json, value);
+    if (copy[0] == '-')
+        *ret = (struct datum){ .kind = DATUM_INT, .i = strtoll(copy, &end, 0) };
+    else
+        *ret = (struct datum){ .kind = DATUM_UINT, .u = strtoull(copy, &end, 0) };
+    return len && !*end && !errno;
 }
 
-/* Write the default that the schema gives for a field. Returns false if it is invalid. */
-static bool write_default(struct output *json, const struct protobuf_field *field)
+/* Set field->absent to the default that the schema gives. Returns -EINVAL if it is invalid. */
+static int read_default(struct arena *arena, struct protobuf_field *field)
 {
     struct bytes text = field->default_text;
-    if (field->kind == PROTOBUF_ENUM)
-        return json_add_string(json, text);
-    if (field->kind == PROTOBUF_BOOL)
-        return (bytes_equal_text(text, "true") || bytes_equal_text(text, "false")) &&
-               output_bytes(json, text);
-    if (field->kind != PROTOBUF_STRING && field->kind != PROTOBUF_BYTES)
-        return write_number(json, field->kind, text);
-    struct out value = { 0 };
-    value.len = protobuf_unescape(text, out_add(&value, text.len));
-    struct bytes bytes = bytes_of(value.data, value.len);
-    bool ok = field->kind == PROTOBUF_STRING ? json_add_string(json, bytes)
-                                             : json_add_base64(json, bytes);
-    out_done(&value);
-    return ok;
+    struct datum *absent = &field->absent;
+    if (field->kind == PROTOBUF_BOOL) {
+        *absent = (struct datum){ .kind = DATUM_BOOLEAN, .i = bytes_equal_text(text, "true") };
+        return absent->i || bytes_equal_text(text, "false") ? 0 : -EINVAL;
+    }
+    if (field->kind < PROTOBUF_BOOL)
+        return read_number(field->kind, text, absent) ? 0 : -EINVAL;
+    uint8_t *copy = arena_alloc(arena, text.len + 1);
+    if (!copy)
+        return -ENOMEM;
+    absent->kind = field->kind == PROTOBUF_BYTES ? DATUM_BYTES : DATUM_STRING;
+    absent->bytes = bytes_of(copy, protobuf_unescape(text, copy));
+    return field->kind == PROTOBUF_BYTES ||
+                   (field->kind != PROTOBUF_MESSAGE && bytes_utf8(absent->bytes))
+               ? 0
+               : -EINVAL;
 }
 
-/* Compute field->absent, the JSON text that is written if a message lacks the field. */
+/* Set field->absent, which is null at first. */
 static int link_absent(struct protobuf_parser *parser, struct protobuf_field *field)
 {
-    struct out text = { 0 };
-    struct output json = output_to(&text);
-    const char *absent = "null";
+    struct datum *absent = &field->absent;
+    int status = 0;
     if (field->repeated) {
-        absent = field->is_map ? "{}" : "[]";
+        absent->kind = field->is_map ? DATUM_MAP : DATUM_ARRAY;
     } else if (field->default_text.data) {
-        if (!write_default(&json, field)) {
-            out_done(&text);
-            return link_failed(parser, "the default of the field '%.*s' is invalid",
-                (int)field->name.len, (const char *)field->name.data);
-        }
-        absent = "";
+        status = read_default(&parser->schema->arena, field);
     } else if (field->implicit && field->kind == PROTOBUF_ENUM) {
-        (void)json_add_string(&json, field->enumeration->values[0].name);
-        absent = field->enumeration->is_null ? "null" : "";
+        absent->kind = field->enumeration->is_null ? DATUM_NULL : DATUM_STRING;
+        absent->bytes = field->enumeration->values[0].name;
+    } else if (field->implicit && field->kind > PROTOBUF_BOOL) {
+        absent->kind = field->kind == PROTOBUF_STRING ? DATUM_STRING : DATUM_BYTES;
+        absent->bytes = bytes_of("", 0);
     } else if (field->implicit) {
-        absent = field->kind == PROTOBUF_BOOL ? "false" : "0";
-        if (field->kind == PROTOBUF_STRING || field->kind == PROTOBUF_BYTES)
-            absent = "\"\"";
+        absent->kind = field->kind == PROTOBUF_BOOL ? DATUM_BOOLEAN : DATUM_INT;
     }
-    struct bytes chosen = *absent ? bytes_text(absent) : bytes_of(text.data, text.len);
-    field->absent =
-        bytes_of(arena_copy(&parser->schema->arena, chosen.data, chosen.len), chosen.len);
-    out_done(&text);
-    return field->absent.data ? 0 : -ENOMEM;
+    if (status != -EINVAL)
+        return status;
+    return link_failed(parser, "the default of the field '%.*s' is invalid",
+        (int)field->name.text.len, (const char *)field->name.text.data);
 }
 
 static int link_field(struct protobuf_parser *parser, const struct protobuf_message *message,
@@ -180,7 +190,7 @@ static int compare_numbers(const void *a, const void *b)
     return ((*left)->number > (*right)->number) - ((*left)->number < (*right)->number);
 }
 
-/* Return the JSON form of a built-in message with this name. */
+/* Return the form of a built-in message with this name. */
 static enum protobuf_form find_form(struct bytes name)
 {
     static const char *const bare[] = { "DoubleValue", "FloatValue", "Int64Value", "UInt64Value",
@@ -199,6 +209,27 @@ static enum protobuf_form find_form(struct bytes name)
             return FORM_BARE;
     }
     return FORM_OBJECT;
+}
+
+static enum datum_kind find_record_kind(const struct protobuf_message *message)
+{
+    if (!message->builtin)
+        return DATUM_RECORD;
+    return bytes_equal_text(message->name, "google.type.Date")         ? DATUM_DATE_RECORD
+           : bytes_equal_text(message->name, "google.type.TimeOfDay")  ? DATUM_TIME_RECORD
+           : bytes_equal_text(message->name, "confluent.type.Decimal") ? DATUM_DECIMAL_RECORD
+                                                                       : DATUM_RECORD;
+}
+
+/* Make a message with the option map_entry the same as the entry of map<key, value>. */
+static void make_entry(struct protobuf_message *message)
+{
+    struct protobuf_field *key = message->fields, *value = key ? key->next : NULL;
+    if (!value || value->next || key->number != 1 || value->number != 2 || key->repeated ||
+        value->repeated || find_scalar(key->type_name) < PROTOBUF_INT32)
+        return;
+    message->form = FORM_ENTRY;
+    key->implicit = value->implicit = true;
 }
 
 static int link_message(struct protobuf_parser *parser, struct protobuf_message *message)
@@ -229,10 +260,15 @@ int protobuf_link(struct protobuf_parser *parser)
 {
     struct protobuf_symbol *symbol = parser->schema->newest;
     int status = 0;
+    for (const struct protobuf_symbol *entry = symbol; entry; entry = entry->older) {
+        if (entry->message && entry->message->map_entry)
+            make_entry(entry->message);
+    }
     for (; symbol && !status; symbol = symbol->older) {
         if (!symbol->message)
             continue;
         status = link_message(parser, symbol->message);
+        symbol->message->record_kind = (uint8_t)find_record_kind(symbol->message);
         if (symbol->message->builtin && symbol->message->form == FORM_OBJECT)
             symbol->message->form = find_form(symbol->name);
     }

@@ -291,12 +291,14 @@ static int write_list(struct protobuf_writer *writer, const struct protobuf_fiel
 static int write_field(struct protobuf_writer *writer, const struct protobuf_field *field,
     const struct json_value *value)
 {
-    struct record_path path = { writer->error.path, field->name };
+    struct record_path path = { writer->error.path, field->name.text };
     int status = 0;
     writer->error.path = &path;
     if (!value || value->kind == JSON_IS_NULL) {
         if (field->required)
             status = record_error_set(&writer->error, "is missing");
+    } else if (field->undefined) {
+        status = record_error_set(&writer->error, "has a type that is not built in");
     } else {
         status =
             field->repeated ? write_list(writer, field, value) : write_single(writer, field, value);
@@ -312,7 +314,7 @@ static int report_unused(struct protobuf_writer *writer, const struct protobuf_m
     json_each_member(member, value)
     {
         const struct protobuf_field *field = message->fields;
-        while (field && !bytes_equal(field->name, member->text))
+        while (field && !bytes_equal(field->name.text, member->text))
             field = field->next;
         if (!field)
             return record_error_unknown(&writer->error, member->text);
@@ -330,7 +332,7 @@ static int write_object(struct protobuf_writer *writer, const struct protobuf_me
         return record_error_expected(&writer->error, "an object", value);
     json_each_member(member, value) unused++;
     for (const struct protobuf_field *field = message->fields; field; field = field->next) {
-        const struct json_value *member = json_member_from(value, field->name, &from);
+        const struct json_value *member = json_member_from(value, field->name.text, &from);
         bool set = member && member->kind != JSON_IS_NULL;
         if (set && field->oneof && field->oneof == oneof)
             return record_error_set(&writer->error, "has two values for the same oneof");

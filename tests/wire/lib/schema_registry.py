@@ -6,9 +6,11 @@ rules that a real registry has. A schema of Protobuf is always taken.
 
 import http.server
 import json
+import ssl
 import threading
 import typing
 import urllib.parse
+import uuid
 
 CONTENT_TYPE = "application/vnd.schemaregistry.v1+json"
 
@@ -25,7 +27,8 @@ def _conflict(old: dict[str, typing.Any], new: dict[str, typing.Any]) -> typing.
 class Registry:
     """Use it as a context. `requests` has the method and the path of each request."""
 
-    def __init__(self) -> None:
+    def __init__(self, tls: typing.Optional[ssl.SSLContext] = None) -> None:
+        self.tls = tls
         self.schemas: list[dict[str, typing.Any]] = []  # the id of the first one is 1
         self.subjects: dict[str, list[int]] = {}
         self.requests: list[str] = []
@@ -34,7 +37,7 @@ class Registry:
 
     @property
     def url(self) -> str:
-        return f"http://me:secret@127.0.0.1:{self.port}"
+        return f"http{'s' if self.tls else ''}://me:secret@127.0.0.1:{self.port}"
 
     def add(self, subject: str, schema: typing.Any, kind: str = "AVRO",
             references: typing.Sequence[dict[str, typing.Any]] = ()) -> int:
@@ -50,6 +53,8 @@ class Registry:
         return number
 
     def _get(self, words: list[str]) -> tuple[int, dict[str, typing.Any]]:
+        if words[:2] == ["schemas", "guids"]:  # here, a GUID is the id as a number of 128 bits
+            words = ["schemas", "ids", str(uuid.UUID(words[2]).int)]
         if words[:2] == ["schemas", "ids"] and int(words[2]) <= len(self.schemas):
             return 200, self.schemas[int(words[2]) - 1]
         if words[0] != "subjects" or words[1] not in self.subjects:
@@ -85,7 +90,8 @@ class Registry:
 
             def words(self) -> list[str]:
                 registry.requests.append(f"{self.command} {self.path}")
-                return [urllib.parse.unquote(word) for word in self.path.split("?")[0].strip("/").split("/")]
+                path = urllib.parse.urlsplit(self.path).path  # as a proxy, it gets the whole URL
+                return [urllib.parse.unquote(word) for word in path.strip("/").split("/")]
 
             def do_GET(self) -> None:
                 self.answer(*registry._get(self.words()))
@@ -99,6 +105,8 @@ class Registry:
                 pass
 
         self.server = http.server.ThreadingHTTPServer(("127.0.0.1", self.port), Handler)
+        if self.tls:
+            self.server.socket = self.tls.wrap_socket(self.server.socket, server_side=True)
         self.port = self.server.server_address[1]
         threading.Thread(target=self.server.serve_forever, args=(0.02,), daemon=True).start()
         return self

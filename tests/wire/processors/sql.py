@@ -62,7 +62,7 @@ def test_inferred_streams_keep_the_properties_of_the_statement() -> None:
         rows = harness.json_lines(sql(broker, "--json", f"{create} WITH (timestamp='at', key_format='json'); {window}",
                                       local=local).stdout)
         assert rows == [{"s": "2026-01-31T10:00:00.000Z"}], rows
-        for wrong, reason in ((f"{create.replace('timed', 'other', 1)} WITH (timestamp='n')", "must have the type"),
+        for wrong, reason in ((f"{create.replace('timed', 'other', 1)} WITH (timestamp='m')", "no column m"),
                               (f'CREATE TABLE other FROM TOPIC "{topic}"', "a table needs a PRIMARY KEY"),
                               (f"{create.replace('timed', 'other', 1)} WITH (format='delimited')", "declare them")):
             refused = sql(broker, wrong, local=local, check=False)

@@ -1,13 +1,16 @@
 """SQL with a schema registry: columns that it has, and schemas that Millrace registers there."""
 
 import base64
+import json
 import pathlib
 import socket
+import ssl
 import subprocess
 import sys
 import typing
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
+import certificates
 import harness
 import schema_registry
 
@@ -130,6 +133,48 @@ def test_a_running_query_waits_for_the_registry() -> None:
         harness.wait_until(lambda: rows(broker, "SELECT n FROM out ORDER BY n") == [{"n": 1}, {"n": 2}],
                            what="the query continues")
         assert len(registry.subjects["out-value"]) == 1, registry.subjects
+
+
+def test_keys_come_from_their_subject_and_are_written_with_it() -> None:
+    with harness.Broker() as broker, schema_registry.Registry() as registry:
+        registry.add("users-key", {"type": "record", "name": "Key", "fields": [{"name": "id", "type": "int"}]})
+        registry.add("users-value", CUSTOMER)
+        sql(broker, f"CREATE TABLE users {with_registry(registry, ', key_format=' + repr('avro'))};"
+            " INSERT INTO users VALUES (21, 'ann'), (21, 'bob')")
+        assert rows(broker, "SELECT * FROM users") == [{"id": 21, "name": "bob"}]
+        keys = rows(broker, "CREATE STREAM k (k BYTES KEY) WITH (topic='users'); SELECT DISTINCT k FROM k")
+        assert [base64.b64decode(row["k"]).hex() for row in keys] == ["00" "00000001" "2a"]
+        assert "replicas is larger" in refused(broker, "CREATE STREAM r (n BIGINT) WITH (replicas=3)")
+
+
+def test_a_header_names_the_schema() -> None:
+    with harness.Broker() as broker, schema_registry.Registry() as registry:
+        registry.add("t-value", CUSTOMER)
+        sql(broker, f"CREATE STREAM t {with_registry(registry, ', partitions=1')};"
+            " CREATE STREAM out AS SELECT name FROM t")
+        for tag in "\0\0\0\0\1", "\1" + "\0" * 15 + "\1":
+            line = json.dumps({"value": "\6ann", "headers": {"__value_schema_id": tag}})
+            harness.millrace("produce", "t", "-q", "-J", broker=broker, input=line)
+        assert rows(broker, "SELECT * FROM t") == [{"name": "ann"}] * 2
+        harness.wait_until(lambda: rows(broker, "SELECT * FROM out") == [{"name": "ann"}] * 2, what="both records")
+
+
+def test_a_registry_behind_a_proxy_or_with_a_private_authority() -> None:
+    with certificates.Place() as place, schema_registry.Registry() as proxy, socket.socket() as unused:
+        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        tls.load_cert_chain(place / "broker.pem")
+        unused.bind(("127.0.0.1", 0))
+        with harness.Broker(env={"http_proxy": f"http://127.0.0.1:{proxy.port}", "no_proxy": None, "NO_PROXY": None,
+                                 "https_proxy": None}) as broker, schema_registry.Registry(tls) as private:
+            proxy.add("t-value", CUSTOMER)
+            private.add("u-value", CUSTOMER)
+            url = f"http://127.0.0.1:{unused.getsockname()[1]}"
+            sql(broker, f"CREATE STREAM t WITH (format='avro', registry='{url}')")
+            assert proxy.requests == [f"GET {url}/subjects/t-value/versions/latest"], proxy.requests
+            for name in "other", "ca":
+                trusted = f", registry_ca='{(place.path / f'{name}.pem').read_text()}'"
+                done = sql(broker, f"CREATE STREAM u {with_registry(private, trusted)}", check=name == "ca")
+                assert (b"certificate" in done.stderr) == (name == "other"), done
 
 
 def test_a_silent_registry_does_not_stop_the_broker() -> None:

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "processors/sql/live/stages/stage.h"
+#include "processors/sql/rows/written.h"
 #include "processors/task/skipped.h"
 #include "protocol/base/mem.h"
 
@@ -9,6 +10,17 @@
  * to the latest one that exists then, but the timer of one stage can set those of the next. */
 #define LAST_TIMER_MS INT64_C(300000000000000)
 enum { LAST_TIMER_TAG = -1 };
+
+int stages_check_lookups(const struct stage_plan *plan, char *error, size_t error_size)
+{
+    int status = 0;
+    for (size_t i = 0; i < plan->count && !status; i++) {
+        const struct stage *stage = plan->stages[i];
+        if (stage->from && stage->inputs[0])
+            status = sql_check_lookups(stage->from->relation, error, error_size);
+    }
+    return status;
+}
 
 struct stage_run *stages_create(struct live_task *task)
 {

@@ -54,7 +54,8 @@ static struct stage_row row_of_record(struct stage_run *run)
 static void run_stream(struct stage_run *run, const struct stage *stage)
 {
     const struct source *source = (const struct source *)stage;
-    if (!run->record || run->task->current->input != stage->topic)
+    if (!run->record || run->task->current->input != stage->topic ||
+        sql_reader_skips(&run->outputs[stage->index].reader, run->record))
         return;
     struct stage_row row = row_of_record(run);
     struct sql_value *values = stage_read_record(run, stage, run->record);

@@ -39,6 +39,8 @@ bool stages_plan(struct arena *arena, const struct sql_statement *statement,
 /* Return a sentence about a stage, for EXPLAIN. */
 const char *stages_explain(const struct stage_plan *plan, size_t index);
 
+/* Call sql_check_lookups for each table whose rows are looked up. */
+int stages_check_lookups(const struct stage_plan *plan, char *error, size_t error_size);
 struct stage_run *stages_create(struct live_task *task);
 /* Free what a task keeps for its stages, which may be NULL. */
 void stages_destroy(struct stage_run *run);

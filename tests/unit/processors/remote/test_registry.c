@@ -28,17 +28,17 @@ static const struct {
         "message A { B b = 1; "
         "}\",\"references\":[{\"name\":\"in/b.proto\",\"subject\":\"in/b.proto\","
         "\"version\":2}]}" },
-    { "/subjects/in%2Fb.proto/versions/2", 200,
+    { "/subjects/in%2Fb.proto/versions/2?deleted=true", 200,
         "{\"id\":40,\"schemaType\":\"PROTOBUF\",\"schema\":\"" PROTO "import \\\"c\\\"; "
         "message B { C c = 1; "
         "}\",\"references\":[{\"name\":\"c\",\"subject\":\"c\",\"version\":1}]}" },
-    { "/subjects/c/versions/1", 200,
+    { "/subjects/c/versions/1?deleted=true", 200,
         "{\"id\":41,\"schemaType\":\"PROTOBUF\",\"schema\":\"" PROTO "message C { int32 n = 1; }\","
         "\"references\":[{\"name\":\"in/b.proto\",\"subject\":\"in/b.proto\",\"version\":2}]}" },
     { "/schemas/ids/5", 200,
         "{\"schema\":\"{\\\"type\\\":\\\"array\\\",\\\"items\\\":\\\"R\\\"}\",\"references\":["
         "{\"name\":\"R\",\"subject\":\"R\",\"version\":7}]}" },
-    { "/subjects/R/versions/7", 200, "{\"id\":1,\"schema\":\"{" AVRO "}\"}" },
+    { "/subjects/R/versions/7?deleted=true", 200, "{\"id\":1,\"schema\":\"{" AVRO "}\"}" },
     { "/schemas/ids/10", 200, "{\"schema\":\"\\\"what\\\"\"}" },
     { "/schemas/ids/11", 200, "hello" },
     { "/schemas/ids/12", 302, "{}" },
@@ -46,6 +46,10 @@ static const struct {
     { "/schemas/ids/14", 200, NULL },
     { "/schemas/ids/15", 200, "{\"schemaType\":\"XML\",\"schema\":\"\"}" },
     { "/schemas/ids/16", 401, "{}" },
+    { "/schemas/ids/17", 404, "<html>404 page not found</html>" },
+    { "/schemas/ids/18", 404, "{\"error_code\":404,\"message\":\"HTTP 404 Not Found\"}" },
+    { "/schemas/ids/19", 422, "{\"message\":\"no route\"}" },
+    { "/schemas/guids/00112233-4455-6677-8899-aabbccddeeff", 200, "{\"schema\":\"{" AVRO "}\"}" },
 };
 
 static void answer(const struct fake_registry *fake, int connection)
@@ -95,14 +99,18 @@ static void expect_both(
     char error[300] = "";
     uint32_t id;
 
-    cr_assert_eq(registry_to_json(registry, record, &text, error, sizeof(error)), 0, "%s", error);
-    expect_text(&text, json);
     cr_assert(registry_frame(record, &id, &rest));
     cr_assert_eq(registry_schema(registry, id, &schema, error, sizeof(error)), 0, "%s", error);
     if (schema->format == REGISTRY_PROTOBUF) {
         message = registry_read_place(schema->protobuf, &rest);
         cr_assert_eq(message, protobuf_message_by_name(schema->protobuf, name));
+        cr_assert_eq(protobuf_to_json(message, rest, &text), 0);
+    } else if (schema->format == REGISTRY_AVRO) {
+        cr_assert_eq(avro_to_json(schema->avro, rest, &text), 0);
+    } else {
+        out_bytes(&text, rest.data, rest.len);
     }
+    expect_text(&text, json);
     registry_write_frame(&frame, id, message);
     expect_bytes(bytes_of(frame.data, frame.len), bytes_of(record.data, record.len - rest.len));
     out_done(&data);
@@ -153,7 +161,9 @@ TEST(registry, explains_failures)
         { 11, -EIO, " has not answered JSON" }, { 12, -EIO, " has answered 302" },
         { 13, -EIO, " has answered 500: no store" }, { 14, -EIO, " cannot be read: " },
         { 15, -EINVAL, "the schema 15 has the unknown type 'XML'" },
-        { 16, -EACCES, " has answered 401" }, { 20, -EIO, " cannot be read: " } };
+        { 16, -EACCES, " has answered 401" }, { 17, -EIO, " has answered 404" },
+        { 18, -EIO, " has answered 404" }, { 19, -EIO, " has answered 422" },
+        { 20, -EIO, " cannot be read: " } };
     const struct registry_schema *schema;
     struct fake_registry fake;
     char error[300], whole[300];
@@ -184,21 +194,37 @@ TEST(registry, refuses_records_without_a_frame_and_wrong_urls)
     static const char *const urls[] = { "", "localhost:8081", "ftp://host", "http://",
         "http:///x" };
     struct registry *registry;
-    struct out data = { 0 }, json = { 0 };
+    struct out data = { 0 };
+    struct bytes tag, rest;
     char error[300];
 
     for (size_t i = 0; i < ARRAY_COUNT(urls); i++)
         cr_assert_eq(registry_create(urls[i], &registry, error, sizeof(error)), -EINVAL);
-    cr_assert_eq(registry_create("http://localhost:1", &registry, error, sizeof(error)), 0);
-    for (size_t i = 0; i < ARRAY_COUNT(records); i++) {
-        cr_assert_eq(registry_to_json(registry, bytes_or_empty(from_hex(&data, records[i])), &json,
-                         error, sizeof(error)),
-            -EBADMSG);
-        cr_assert_str_eq(error, "the record does not begin with a schema id");
-    }
+    for (size_t i = 0; i < ARRAY_COUNT(records); i++)
+        cr_assert(!registry_split(from_hex(&data, records[i]), &tag, &rest), "%s", records[i]);
     out_done(&data);
-    out_done(&json);
+}
+
+TEST(registry, finds_schemas_by_guid_with_any_password)
+{
+    const struct registry_schema *schema;
+    struct fake_registry fake;
+    struct registry *registry;
+    struct out data = { 0 };
+    struct bytes tag, rest;
+    char url[100], error[300] = "";
+    fake_start(&fake, answer);
+    (void)snprintf(url, sizeof(url), "http://me:1/a+b@c#d?e:%% %%2F@%s", fake.host);
+    cr_assert_eq(registry_create(url, &registry, error, sizeof(error)), 0);
+    cr_assert_str_eq(registry_host(registry), fake.host);
+    cr_assert(registry_split(from_hex(&data, "0100112233445566778899aabbccddeeff07"), &tag, &rest));
+    cr_assert_eq(rest.len, 1);
+    cr_assert_eq(registry_tagged(registry, tag, &schema, error, sizeof(error)), 0, "%s", error);
+    cr_assert_str_eq(schema->name, "00112233-4455-6677-8899-aabbccddeeff");
+    cr_assert(strstr(fake.last, "Basic bWU6MS9hK2JAYyNkP2U6JSAv"), "%s", fake.last);
+    out_done(&data);
     registry_destroy(registry);
+    fake_stop(&fake);
 }
 
 static void *convert_many(void *context)
@@ -255,8 +281,8 @@ TEST(registry, finds_the_newest_schema_of_a_subject)
     fake_start(&fake, answer_subjects);
     struct registry *registry = connect_to(&fake);
 
-    cr_assert_eq(
-        registry_newest(registry, bytes_text("shop/orders-value"), &schema, error, sizeof(error)),
+    cr_assert_eq(registry_newest(registry, bytes_text("shop/orders-value"), &schema, NULL, error,
+                     sizeof(error)),
         0, "%s", error);
     cr_assert_eq(schema->id, 7);
     cr_assert_not_null(schema->avro);
@@ -265,9 +291,11 @@ TEST(registry, finds_the_newest_schema_of_a_subject)
     cr_assert_eq(again, schema);
     cr_assert_eq(atomic_load(&fake.requests), 1);
     cr_assert_eq(
-        registry_newest(registry, bytes_text("x-value"), &schema, error, sizeof(error)), -ENOENT);
+        registry_newest(registry, bytes_text("x-value"), &schema, NULL, error, sizeof(error)),
+        -ENOENT);
     cr_assert_eq(
-        registry_newest(registry, bytes_text("odd-value"), &schema, error, sizeof(error)), -EIO);
+        registry_newest(registry, bytes_text("odd-value"), &schema, NULL, error, sizeof(error)),
+        -EIO);
     cr_assert(strstr(error, "has answered without an id"), "%s", error);
     registry_destroy(registry);
     fake_stop(&fake);

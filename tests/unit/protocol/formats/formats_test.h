@@ -2,7 +2,9 @@
 #ifndef TESTS_UNIT_PROTOCOL_FORMATS_FORMATS_TEST_H
 #define TESTS_UNIT_PROTOCOL_FORMATS_FORMATS_TEST_H
 
-#include "protocol/base/bytes.h"
+#include "protocol/formats/avro/avro.h"
+#include "protocol/formats/json/datum_json.h"
+#include "protocol/formats/protobuf/protobuf.h"
 #include "tests/test.h"
 
 /* Append the bytes of a hexadecimal text. */
@@ -15,6 +17,29 @@ static inline struct bytes from_hex(struct out *out, const char *hex)
         *out_add(out, 1) = (uint8_t)(high << 4 | low);
     }
     return out->len > from ? bytes_of(out->data + from, out->len - from) : bytes_of("", 0);
+}
+
+/* Append a decoded record as JSON unless `status` is an error, and free it. */
+static inline int decoded_to_json(int status, struct datums *datums, struct out *json)
+{
+    if (!status)
+        status = datum_to_json(datums->values, json);
+    datums_done(datums);
+    return status;
+}
+
+static inline int avro_to_json(
+    const struct avro_schema *schema, struct bytes data, struct out *json)
+{
+    struct datums datums = { 0 };
+    return decoded_to_json(avro_read(schema, NULL, data, &datums), &datums, json);
+}
+
+static inline int protobuf_to_json(
+    const struct protobuf_message *message, struct bytes data, struct out *json)
+{
+    struct datums datums = { 0 };
+    return decoded_to_json(protobuf_read(message, NULL, data, &datums), &datums, json);
 }
 
 /* Compare what was written with `expected`, and empty the buffer. */

@@ -74,7 +74,7 @@ TEST(format_records, reads_avro)
         { "CREATE STREAM t WITH (format='avro'); SELECT id FROM t",
             "error: the format needs a schema: write WITH (schema = '...')" },
         { "CREATE STREAM t WITH (format='avro', schema='{\"type\":\"long\"}'); SELECT id FROM t",
-            "error: the schema must be a record with fields" },
+            "error: the schema must be a record with fields, unless wrap_single_value is false" },
     };
     check_select(&topics, examples, ARRAY_COUNT(examples));
     sql_topics_done(&topics);
@@ -181,7 +181,8 @@ static void answer(const struct fake_registry *fake, int connection)
         "HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n{\"schema\":\"{\\\"type\\\":\\\"record\\\","
         "\\\"name\\\":\\\"post\\\",\\\"fields\\\":[{\\\"name\\\":\\\"id\\\",\\\"type\\\":"
         "\\\"long\\\"}]}\"}",
-                      missing[] = "HTTP/1.1 404 X\r\nConnection: close\r\n\r\n{}";
+                      missing[] =
+                          "HTTP/1.1 404 X\r\nConnection: close\r\n\r\n{\"error_code\":40403}";
     const char *text = strstr(fake->last, "/schemas/ids/1 ") ? found : missing;
     (void)!send(connection, text, strlen(text), MSG_NOSIGNAL);
 }

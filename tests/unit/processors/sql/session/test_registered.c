@@ -71,26 +71,27 @@ TEST(registered, completes_declarations)
     } cases[] = {
         { "CREATE STREAM orders WITH (format='avro', registry='URL')",
             "CREATE STREAM orders (id BIGINT, Note VARCHAR) WITH (format='avro', "
-            "registry='URL')" },
+            "registry='URL', reader_schema_id = 1)" },
         { "CREATE TABLE t (k VARCHAR PRIMARY KEY, twice AS id * 2 -- computed\n) WITH "
           "(topic='orders', format='avro', registry='URL')",
             "CREATE TABLE t (k VARCHAR PRIMARY KEY, twice AS id * 2 -- computed\n, id BIGINT, "
-            "Note VARCHAR) WITH (topic='orders', format='avro', registry='URL')" },
+            "Note VARCHAR) WITH (topic='orders', format='avro', registry='URL', reader_schema_id = "
+            "1)" },
         /* the column of the key has the name of a field */
         { "CREATE TABLE orders (id BIGINT PRIMARY KEY) WITH (format='avro', registry='URL')",
             "CREATE TABLE orders (id BIGINT PRIMARY KEY, Note VARCHAR) WITH (format='avro', "
-            "registry='URL')" },
+            "registry='URL', reader_schema_id = 1)" },
         { "CREATE OR REPLACE STREAM o FROM TOPIC orders WITH (format='avro', registry='URL', "
           "on_error='drop')",
             "CREATE OR REPLACE STREAM o (id BIGINT, Note VARCHAR) WITH (topic = 'orders', "
-            "format='avro', registry='URL', on_error='drop')" },
+            "format='avro', registry='URL', on_error='drop', reader_schema_id = 1)" },
         /* no subject has this name: the newest record decides, also about the message */
         { "CREATE STREAM posts WITH (format='protobuf', registry='URL')",
             "CREATE STREAM posts (id BIGINT, tags ARRAY<VARCHAR>) WITH (format='protobuf', "
-            "registry='URL')" },
+            "registry='URL', reader_schema_id = 2, message = 'Post')" },
         { "CREATE STREAM posts WITH (format='protobuf', message='Other', registry='URL')",
             "CREATE STREAM posts (x BIGINT) WITH (format='protobuf', message='Other', "
-            "registry='URL')" },
+            "registry='URL', reader_schema_id = 2)" },
         { "CREATE STREAM x WITH (format='avro', schema_id=1, registry='URL')",
             "CREATE STREAM x (id BIGINT, Note VARCHAR) WITH (format='avro', schema_id=1, "
             "registry='URL')" },

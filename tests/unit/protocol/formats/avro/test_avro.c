@@ -280,15 +280,17 @@ TEST(avro, skips_nullable_fields)
     struct avro_schema *schema = parse(RECORD("{\"name\":\"a\",\"type\":[\"null\",\"string\"]},"
                                               "{\"name\":\"b\",\"type\":\"int\"}"));
     static const char *const valid[] = { "0202780a", "000a" }, *const wrong[] = { "040a", "0204" };
-    const bool wanted[] = { false, true };
+    struct avro_schema *as = parse(RECORD("{\"name\":\"b\",\"type\":\"int\"}"));
     struct out data = { 0 }, text = { 0 };
+    struct datums datums = { 0 };
 
     for (size_t i = 0; i < 2; i++) {
-        cr_assert_eq(avro_fields_to_json(schema, from_hex(&data, valid[i]), wanted, &text), 0);
+        cr_assert_eq(avro_read(schema, as, from_hex(&data, wrong[i]), &datums), -EBADMSG);
+        int status = avro_read(schema, as, from_hex(&data, valid[i]), &datums);
+        cr_assert_eq(decoded_to_json(status, &datums, &text), 0);
         expect_text(&text, "{\"b\":5}");
-        cr_assert_eq(
-            avro_fields_to_json(schema, from_hex(&data, wrong[i]), wanted, &text), -EBADMSG);
     }
+    avro_schema_free(as);
     out_done(&data);
     out_done(&text);
     avro_schema_free(schema);
@@ -300,7 +302,7 @@ TEST(avro, describes_columns)
     struct avro_schema *schema = parse(json);
     struct out text = { 0 };
 
-    avro_columns(schema, &text);
+    avro_columns(schema, true, &text);
     expect_text(&text,
         "\"id\" BIGINT, \"count\" BIGINT, \"paid\" BOOLEAN, \"weight\" DOUBLE, \"total\" DOUBLE, "
         "\"raw\" BYTES, \"note\" VARCHAR, \"state\" VARCHAR, \"tags\" ARRAY<VARCHAR>, "
@@ -313,7 +315,7 @@ TEST(avro, describes_columns)
     schema = parse(RECORD("{\"name\":\"a\",\"type\":[\"null\",{\"type\":\"record\",\"name\":\"s\","
                           "\"fields\":[{\"name\":\"b\",\"type\":\"int\"},{\"name\":\"c\",\"type\":"
                           "[\"int\",\"null\",\"long\"]}]}]}"));
-    avro_columns(schema, &text);
+    avro_columns(schema, true, &text);
     expect_text(&text, "\"a\" STRUCT<\"b\" BIGINT, \"c\" BIGINT>");
     avro_schema_free(schema);
     out_done(&text);
@@ -335,7 +337,7 @@ TEST(avro, limits_the_columns_of_a_schema_that_repeats_its_types)
     *out_add(&json, 1) = 0;
     struct avro_schema *all = parse((const char *)json.data);
     struct avro_schema last = { .root = all->root->fields[59].type };
-    avro_columns(&last, &text);
+    avro_columns(&last, false, &text);
     cr_assert_lt(text.len, 2 << 20);
     avro_schema_free(all);
     out_done(&json);
@@ -462,7 +464,8 @@ static void random_value(struct random *random, const struct avro_type *type, st
     case AVRO_RECORD:
         output_byte(json, '{');
         for (size_t i = 0; i < type->count; i++) {
-            output_bytes(json, type->fields[i].key);
+            json_add_string(json, type->fields[i].name.text);
+            output_byte(json, ':');
             random_value(random, type->fields[i].type, json);
             output_byte(json, ',');
         }

@@ -3,8 +3,8 @@
 #include <math.h>
 
 #include "protocol/base/random.h"
-#include "protocol/formats/avro/decimal.h"
 #include "protocol/formats/iso_time.h"
+#include "protocol/formats/json/decimal.h"
 #include "protocol/formats/json/json_read.h"
 #include "protocol/formats/json/json_write.h"
 #include "tests/unit/protocol/formats/formats_test.h"

@@ -2,6 +2,7 @@
 #include "protocol/formats/protobuf/protobuf.h"
 
 #include <errno.h>
+#include <stdio.h>
 
 #include "protocol/base/random.h"
 #include "protocol/formats/json/json_write.h"
@@ -479,8 +480,8 @@ TEST(protobuf, refuses_wrong_schemas)
             "the schema, line 1: the group 'Old' is not supported; use a message" },
         { "syntax = \"proto4\";",
             "the schema, line 1: the syntax 'proto4' is not supported, only proto2 and proto3" },
-        { "edition = \"2023\";",
-            "the schema, line 1: editions are not supported, only proto2 and proto3" },
+        { "edition = \"2077\";",
+            "the schema, line 1: the edition '2077' is not supported, only 2023" },
         { "\n\nmessage M {", "the schema, line 3: a field expected, but the file ends" },
         { "\nmessage M { int32 a 1; }", "the schema, line 2: '=' expected, not '1'" },
         { "message M { int32 a = 0; }", "the schema, line 1: a field has the number 0" },
@@ -570,7 +571,8 @@ static void random_message(
 {
     output_byte(json, '{');
     for (const struct protobuf_field *field = message->fields; field; field = field->next) {
-        output_bytes(json, field->key);
+        json_add_string(json, field->name.text);
+        output_byte(json, ':');
         if (field->repeated) {
             output_byte(json, '[');
             for (uint64_t i = random_below(random, 3); i > 0; i--) {
@@ -615,4 +617,35 @@ TEST(protobuf, reads_random_messages_that_it_writes)
         out_done(&data);
         out_done(&back);
     }
+}
+
+TEST(protobuf, reads_editions_and_map_entries)
+{
+    expect_json("edition = \"2023\"; message M { int32 a = 1; int32 b = 2 [features.field_presence "
+                "= IMPLICIT]; }",
+        "", "{\"a\":null,\"b\":0}");
+    expect_json(
+        "edition = \"2023\"; option features.field_presence = IMPLICIT; message M { int32 a = 1; "
+        "int32 b = 2 [deprecated = true, features.field_presence = EXPLICIT]; }",
+        "", "{\"a\":0,\"b\":null}");
+    expect_json("message M { repeated E m = 1; message E { option map_entry = true; optional "
+                "string key = 1; "
+                "optional int32 value = 2; } }",
+        "0a030a016b", "{\"m\":{\"k\":0}}");
+}
+
+TEST(protobuf, has_the_files_that_serializers_do_not_register)
+{
+    static const char *const names[] = { "type/calendar_period", "type/color", "type/expr",
+        "type/interval", "type/localized_text", "type/phone_number", "type/postal_address",
+        "type/quaternion", "protobuf/api", "protobuf/source_context", "protobuf/type" };
+    char text[200];
+    for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
+        (void)snprintf(text, sizeof(text),
+            "import \"google/%s.proto\"; message M { optional int32 n = 1; }", names[i]);
+        expect_json(text, "0801", "{\"n\":1}");
+    }
+    expect_json("import \"google/protobuf/descriptor.proto\"; message M { optional int32 n = 1; "
+                "optional google.protobuf.FieldDescriptorProto.Type kind = 2; }",
+        "0801", "{\"n\":1,\"kind\":null}");
 }

@@ -1,5 +1,5 @@
 /* Decimal numbers as bytes and as text. See decimal.h. */
-#include "protocol/formats/avro/decimal.h"
+#include "protocol/formats/json/decimal.h"
 
 #include <errno.h>
 

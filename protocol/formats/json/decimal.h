@@ -2,8 +2,8 @@
  * decimal.h - decimal numbers as Avro stores them: a whole number in two's complement, most
  * significant byte first, and a fixed scale, the count of digits after the point.
  */
-#ifndef PROTOCOL_FORMATS_AVRO_DECIMAL_H
-#define PROTOCOL_FORMATS_AVRO_DECIMAL_H
+#ifndef PROTOCOL_FORMATS_JSON_DECIMAL_H
+#define PROTOCOL_FORMATS_JSON_DECIMAL_H
 
 #include "protocol/formats/json/json_read.h"
 #include "protocol/formats/json/json_write.h"
