@@ -20,13 +20,13 @@
 
 /* ---- entries --------------------------------------------------------------------------------- */
 
-/* Return a buffer in the scratch memory that has room for these values and a few numbers. */
-static struct out room_for(struct sql_frame *frame, const struct sql_value *values, size_t count)
+/* Move the contents of a buffer to the scratch memory. */
+static struct sql_value take_buffer(struct sql_frame *frame, struct out *buffer)
 {
-    size_t size = 16;
-    for (size_t i = 0; i < count; i++)
-        size += 9 + (values[i].tag == VALUE_TEXT ? 2 * (size_t)values[i].n : 0);
-    return (struct out){ sql_scratch_alloc(&frame->scratch, size), 0, size };
+    char *copy = sql_scratch_alloc(&frame->scratch, buffer->len);
+    struct sql_value value = value_text(memcpy(copy, buffer->data, buffer->len), buffer->len);
+    out_done(buffer);
+    return value;
 }
 
 static struct sql_value pair_argument(const struct sql_expr *expr, struct sql_frame *frame)
@@ -35,9 +35,9 @@ static struct sql_value pair_argument(const struct sql_expr *expr, struct sql_fr
         sql_run(expr->args[1], frame) };
     if (value_is_null(pair[0]) || value_is_null(pair[1]))
         return value_null();
-    struct out out = room_for(frame, pair, 2);
+    struct out out = { 0 };
     sql_write_sortable(&out, pair, 2);
-    return value_text(out.data, out.len);
+    return take_buffer(frame, &out);
 }
 
 struct sql_value sql_composed_argument(
@@ -53,7 +53,7 @@ struct sql_value sql_composed_argument(
     if ((value_is_null(values[keys]) && !aggregate->keeps_nulls) ||
         (aggregate->needs_key && value_is_null(values[0])))
         return value_null();
-    struct out out = room_for(frame, values, keys + 1);
+    struct out out = { 0 };
     (void)out_add(&out, 4);
     for (size_t i = 0; i < keys; i++)
         sql_write_order(&out, &aggregate->order[i], values[i]);
@@ -64,7 +64,7 @@ struct sql_value sql_composed_argument(
     sql_write_sortable(&out, &values[keys], 1);
     uint32_t len = (uint32_t)(out.len - start);
     be_put32(out_add(&out, 4), len);
-    return value_text(out.data, out.len);
+    return take_buffer(frame, &out);
 }
 
 bool sql_list_entry(const struct sql_aggregate *aggregate, struct sql_frame *frame,

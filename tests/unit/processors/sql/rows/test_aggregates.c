@@ -98,6 +98,7 @@ TEST(aggregates, follow_the_order_of_records)
         { "ARRAY_AGG(i ORDER BY d DESC NULLS FIRST)", "[7,2,3,1,3]" },
         { "ARRAY_AGG(DISTINCT i ORDER BY i DESC)", "[7,3,2,1]" },
         { "ARRAY_AGG(i) FILTER (WHERE i > 7)", "null" },
+        { "MAX_BY(i, ARRAY[0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, i * 2])", "7" },
         { "COLLECT_SET(i)", "[1,2,3,7]" },
         { "STRING_AGG(i, '-')", "\"2-3-1-3-7\"" },
         { "LISTAGG(s, '') WITHIN GROUP (ORDER BY i, s)", "\"searchadcarthome\"" },
