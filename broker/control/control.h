@@ -15,7 +15,7 @@
 enum {
     CONTROL_CLIENTS_MAX = 32,
     CONTROL_HEAD_MAX = 16 * 1024,
-    CONTROL_BODY_MAX = 256 * 1024,
+    CONTROL_BODY_MAX = 1280 * 1024, /* the longest SQL statement, with escapes */
     CONTROL_TIMEOUT_MS = 10000, /* for sending the request, and again for reading the response */
 };
 

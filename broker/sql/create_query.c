@@ -67,23 +67,10 @@ static char *processor_name(
         (unsigned long long)XXH3_64bits(operation->entry.name, strlen(operation->entry.name)));
 }
 
-/* Return the topic of a stream or table. If `name` is not in the catalog, return a copy of it. */
-static char *topic_of(const struct sql_service *service, struct bytes name)
-{
-    struct sql_entry entry;
-    if (!catalog_find(service->broker->storage, name, &entry))
-        return mem_strndup((const char *)name.data, name.len);
-    char *topic = declaration_topic(entry.declaration);
-    sql_entry_done(&entry);
-    return topic;
-}
-
 /* Create the topic that the query writes, if it is missing, and start the query. */
 static void start(struct operation *operation, const struct sql_statement *statement)
 {
-    const struct sql_from *from = statement->query->from;
-    bool reads = from && from->kind == FROM_NAME && !from->schema.len;
-    char *like = reads ? topic_of(operation->service, from->name) : NULL;
+    char *like = sql_catalog_first_topic(&operation->service->catalog, statement->query);
     if (statement->kind == STATEMENT_INSERT && is_declared(operation->service, statement->name))
         topic_ready(operation); /* the target topic already exists */
     else

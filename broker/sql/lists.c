@@ -4,6 +4,7 @@
 
 #include "broker/sql/lists.h"
 #include "processors/engine/listing.h"
+#include "processors/sql/catalog/declaration.h"
 #include "processors/sql/language/dialect.h"
 #include "processors/sql/language/words.h"
 #include "protocol/base/mem.h"
@@ -120,7 +121,7 @@ static bool put_entry_query(void *context, const struct sql_entry *entry)
     return true;
 }
 
-/* ---- streams and tables ---------------------------------------------------------------------- */
+/* ---- streams, tables and views --------------------------------------------------------------- */
 
 static bool put_relation(void *context, const struct sql_entry *entry)
 {
@@ -156,6 +157,16 @@ static bool put_relation(void *context, const struct sql_entry *entry)
     return true;
 }
 
+static bool put_view(void *out, const struct sql_entry *entry)
+{
+    if (!declaration_is_view(entry->declaration))
+        return true;
+    put_first(out, "name", entry->name);
+    put_statement(out, "statement", entry->declaration);
+    out_text(out, "}\n");
+    return true;
+}
+
 /* ---- functions ------------------------------------------------------------------------------- */
 
 static void put_function(void *context, const struct sql_function *function)
@@ -180,6 +191,8 @@ int sql_service_list(void *context, struct bytes name, struct out *ret)
         catalog_each(service->broker->storage, put_entry_query, &rows);
     else if (word_equal(name, "streams") || word_equal(name, "tables"))
         catalog_each(service->broker->storage, put_relation, &rows);
+    else if (word_equal(name, "views"))
+        catalog_each(service->broker->storage, put_view, ret);
     else if (word_equal(name, "functions"))
         sql_each_function(put_function, ret);
     else if (word_equal(name, "groups"))

@@ -156,7 +156,8 @@ void sql_rename_statement(struct sql_service *service, struct sql_call *call)
     base->entry.name = mem_strndup((const char *)statement->name.data, statement->name.len);
     renaming->name = mem_strndup((const char *)statement->new_name.data, statement->new_name.len);
     bool ready = false;
-    if (!operation_take_entry(base) || !*base->entry.declaration)
+    if (!operation_take_entry(base) || !*base->entry.declaration ||
+        declaration_is_view(base->entry.declaration))
         sql_call_fail(call, 404, "there is no stream or table %s", base->entry.name);
     else if (c_strcasecmp(base->entry.name, renaming->name) == 0)
         sql_call_fail(call, 400, "%s has this name already", base->entry.name);

@@ -13,7 +13,6 @@
 #include "processors/sql/live/module.h"
 #include "protocol/base/mem.h"
 #include "protocol/formats/json/json.h"
-#include "protocol/text/c_locale.h"
 
 static char *copy_text(struct bytes text)
 {
@@ -51,17 +50,70 @@ bool sql_check_name(struct sql_service *service, struct sql_call *call)
     const char *name = (const char *)statement->name.data;
     if (!catalog_find(service->broker->storage, statement->name, &entry))
         return true;
-    bool has_query = *entry.query;
+    bool has_query = *entry.query, is_view = declaration_is_view(entry.declaration);
     sql_entry_done(&entry);
     if (statement->if_exists)
         sql_call_say(call, "%.*s exists already.", len, name);
     else if (!statement->replace)
         sql_call_fail(call, 409, "%.*s exists already; CREATE OR REPLACE replaces it", len, name);
+    else if (is_view != (statement->kind == STATEMENT_CREATE_VIEW))
+        sql_call_fail(call, 409, "%.*s is %s view; DROP it first", len, name, is_view ? "a" : "no");
     else if (has_query && statement->kind != STATEMENT_CREATE_AS)
         sql_call_fail(call, 409, "a query writes %.*s; DROP it first", len, name);
     else
         return true;
     return false;
+}
+
+/* ---- what depends on a name ------------------------------------------------------------------ */
+
+struct reader_search {
+    const struct sql_catalog *catalog;
+    struct sql_call *call;
+    struct bytes name;
+    bool views; /* they count as readers, too */
+    bool found;
+};
+
+static void compare_name(void *context, const struct sql_from *from)
+{
+    struct reader_search *search = context;
+    search->found |= !from->schema.len && word_same(from->name, search->name);
+}
+
+static bool find_reader(void *context, const struct sql_entry *entry)
+{
+    struct reader_search *search = context;
+    struct arena arena;
+    struct sql_error error = { 0 };
+    if (word_equal(search->name, entry->name) || (!*entry->query && !search->views))
+        return true;
+    arena_init(&arena, SQL_ARENA_MAX);
+    const struct sql_statement *statement =
+        sql_parse(&arena, bytes_text(*entry->query ? entry->query : entry->declaration), &error);
+    if (statement && statement->query && search->views)
+        sql_each_name(statement->query, compare_name, search);
+    else if (statement && statement->query)
+        search->found = sql_catalog_reads(search->catalog, statement->query, search->name);
+    if (search->found)
+        sql_call_fail(search->call, 409, "the %s %s reads %.*s; DROP it first",
+            *entry->query ? "query" : "view", entry->name, BYTES_ARG(search->name));
+    arena_done(&arena);
+    return !search->found;
+}
+
+/* Check that no query reads a name, even through a view; and with `views`, that no view does. */
+static bool check_readers(
+    struct sql_service *service, struct sql_call *call, struct bytes name, bool views)
+{
+    struct reader_search search = { &service->catalog, call, name, views };
+    catalog_each(service->broker->storage, find_reader, &search);
+    return !search.found;
+}
+
+bool sql_check_unread(struct sql_service *service, struct sql_call *call, const char *name)
+{
+    return check_readers(service, call, bytes_text(name), true);
 }
 
 /* ---- CREATE: a declaration ------------------------------------------------------------------- */
@@ -73,58 +125,28 @@ static void store_entry(struct operation *operation)
 
 static void declare(struct sql_service *service, struct sql_call *call)
 {
-    if (!sql_check_name(service, call))
-        return;
     const struct sql_execution *execution = call->execution;
+    bool view = execution->statement->kind == STATEMENT_CREATE_VIEW;
+    if (!sql_check_name(service, call) ||
+        (view && !check_readers(service, call, execution->statement->name, false)))
+        return;
     const struct sql_reply *reply = &call->job->reply;
     struct operation *operation = operation_begin(service, call);
     operation->entry.declaration =
         copy_text(bytes_of(reply->declaration.data, reply->declaration.len));
     operation->says_declaration = reply->inferred;
     (void)snprintf(operation->message, sizeof(operation->message), "%s %s is declared.",
-        execution->statement->table ? "Table" : "Stream", operation->entry.name);
-    operation_create_topic(operation, execution->statement, bytes_of(NULL, 0), store_entry);
+        view                          ? "View"
+        : execution->statement->table ? "Table"
+                                      : "Stream",
+        operation->entry.name);
+    if (view)
+        store_entry(operation);
+    else
+        operation_create_topic(operation, execution->statement, bytes_of(NULL, 0), store_entry);
 }
 
 /* ---- DROP, PAUSE, RESUME --------------------------------------------------------------------- */
-
-struct reader_search {
-    const char *name;
-    bool found;
-    char *reader;
-};
-
-static void compare_name(void *context, const struct sql_from *from)
-{
-    struct reader_search *search = context;
-    search->found |= word_equal(from->name, search->name);
-}
-
-static bool find_reader(void *context, const struct sql_entry *entry)
-{
-    struct reader_search *search = context;
-    struct arena arena;
-    struct sql_error error = { 0 };
-    arena_init(&arena, SQL_ARENA_MAX);
-    const struct sql_statement *statement =
-        *entry->query ? sql_parse(&arena, bytes_text(entry->query), &error) : NULL;
-    if (statement && statement->query && c_strcasecmp(entry->name, search->name) != 0)
-        sql_each_name(statement->query, compare_name, search);
-    if (search->found)
-        search->reader = mem_strdup(entry->name);
-    arena_done(&arena);
-    return !search->found;
-}
-
-bool sql_check_unread(struct sql_service *service, struct sql_call *call, const char *name)
-{
-    struct reader_search search = { name, false, NULL };
-    catalog_each(service->broker->storage, find_reader, &search);
-    if (search.found)
-        sql_call_fail(call, 409, "the query %s reads %s; DROP it first", search.reader, name);
-    mem_free(search.reader);
-    return !search.found;
-}
 
 static void entry_deleted(struct operation *operation)
 {
@@ -149,8 +171,14 @@ static void drop(struct sql_service *service, struct sql_call *call)
         if (statement->if_exists)
             operation_finish(operation);
         else
-            operation_fail(
-                operation, 404, "there is no stream, table or query %s", operation->entry.name);
+            operation_fail(operation, 404, "there is no %s %s",
+                statement->view ? "view" : "stream, table or query", operation->entry.name);
+        return;
+    }
+    if (statement->view != declaration_is_view(operation->entry.declaration)) {
+        operation_fail(operation, 400,
+            statement->view ? "%s is no view" : "%s is a view: write DROP VIEW",
+            operation->entry.name);
         return;
     }
     if (!sql_check_unread(service, call, operation->entry.name)) {

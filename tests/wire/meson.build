@@ -64,6 +64,7 @@ client_tests = {
   'processors/sql': 300,
   'processors/sql_duckdb_functions': 300,
   'processors/sql_registry': 300,
+  'processors/sql_views': 300,
   'processors/sql_workers': 300,
   'security/access': 300,
   'security/delegation_tokens': 300,

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "processors/sql/catalog/declaration.h"
 #include "processors/sql/language/eval.h"
 #include "processors/sql/language/names.h"
 #include "processors/sql/language/parse.h"
@@ -18,74 +19,148 @@ void sql_entry_done(struct sql_entry *entry)
     mem_free(entry->processor);
 }
 
-/* Append the declaration of a name. Returns false if it has no entry. */
-static bool write_entry(const struct sql_catalog *catalog, struct bytes name, struct out *script)
+/* ---- the names that a statement reads, also through views ------------------------------------ */
+
+struct reading {
+    struct arena arena;
+    struct read_name {
+        struct bytes name;
+        struct sql_place place; /* of the name, or of the view in the statement that leads to it */
+        bool declared;
+    } * names;
+    size_t count;
+    struct sql_place view_place; /* while the names of a view are added */
+};
+
+static void add_name(void *context, const struct sql_from *from)
 {
-    struct sql_entry entry;
-    if (!catalog->find(catalog->context, name, &entry))
-        return false;
-    out_printf(script, "%s;\n", entry.declaration);
-    sql_entry_done(&entry);
-    return true;
+    struct reading *reading = context;
+    if (from->schema.len || reading->count > SQL_FROM_MAX) /* the binder refuses so many */
+        return;
+    for (size_t i = 0; i < reading->count; i++) {
+        if (word_same(reading->names[i].name, from->name))
+            return;
+    }
+    *SQL_APPEND(&reading->arena, reading->names, reading->count) = (struct read_name){ from->name,
+        reading->view_place.end ? reading->view_place : from->place };
 }
 
-struct declaring {
-    const struct sql_catalog *catalog;
-    struct out *script;
-    struct sql_error *error;
-    const struct sql_from *seen[SQL_FROM_MAX];
-    size_t seen_count;
-};
+/* Parse the declaration of an entry. Returns NULL if it is not that of a view. */
+static const struct sql_statement *parse_view(struct arena *arena, const char *declaration)
+{
+    struct sql_error ignored = { 0 };
+    struct bytes text = bytes_text(declaration);
+    if (!declaration_is_view(declaration) || arena->used > SQL_TREE_MAX)
+        return NULL;
+    return sql_parse(arena, bytes_of(arena_copy(arena, text.data, text.len), text.len), &ignored);
+}
+
+/* Find the names, and append their declarations to `script`, which may be NULL. The caller frees
+ * reading->arena. */
+static void read_names(struct reading *reading, const struct sql_catalog *catalog,
+    const struct sql_query *query, struct out *script)
+{
+    *reading = (struct reading){ 0 };
+    arena_init(&reading->arena, SQL_ARENA_MAX);
+    sql_each_name(query, add_name, reading);
+    for (size_t i = 0; i < reading->count; i++) {
+        struct sql_entry entry;
+        if (!catalog->find(catalog->context, reading->names[i].name, &entry))
+            continue;
+        reading->names[i].declared = true;
+        reading->view_place = reading->names[i].place;
+        const struct sql_statement *view = parse_view(&reading->arena, entry.declaration);
+        if (view)
+            sql_each_name(view->query, add_name, reading);
+        if (script && script->len <= SQL_TEXT_MAX) /* a longer script is refused */
+            out_printf(script, "%s;\n", entry.declaration);
+        sql_entry_done(&entry);
+    }
+}
+
+bool sql_catalog_reads(
+    const struct sql_catalog *catalog, const struct sql_query *query, struct bytes name)
+{
+    struct reading reading;
+    bool reads = false;
+    read_names(&reading, catalog, query, NULL);
+    for (size_t i = 0; i < reading.count; i++)
+        reads |= word_same(reading.names[i].name, name);
+    arena_done(&reading.arena);
+    return reads;
+}
+
+static void keep_first(void *context, const struct sql_from *from)
+{
+    struct bytes *first = context;
+    if (!first->data && !from->schema.len)
+        *first = from->name;
+}
+
+char *sql_catalog_first_topic(const struct sql_catalog *catalog, const struct sql_query *query)
+{
+    struct arena arena;
+    char *topic = NULL;
+    arena_init(&arena, SQL_ARENA_MAX);
+    for (size_t i = 0; query && i < SQL_FROM_MAX; i++) {
+        struct bytes name = { 0 };
+        struct sql_entry entry;
+        sql_each_name(query, keep_first, &name);
+        if (!name.data || !catalog->find(catalog->context, name, &entry)) {
+            topic = name.data ? mem_strndup((const char *)name.data, name.len) : NULL;
+            break;
+        }
+        const struct sql_statement *view = parse_view(&arena, entry.declaration);
+        query = view ? view->query : NULL;
+        topic = view ? NULL : declaration_topic(entry.declaration);
+        sql_entry_done(&entry);
+    }
+    arena_done(&arena);
+    return topic;
+}
+
+/* ---- scripts --------------------------------------------------------------------------------- */
 
 static void offer(void *nearest, const char *name)
 {
     nearest_offer_bytes(nearest, bytes_text(name));
 }
 
-static void refuse_name(const struct declaring *declaring, const struct sql_from *from)
+static void refuse_name(
+    const struct sql_catalog *catalog, const struct read_name *name, struct sql_error *error)
 {
     char wanted[NEAREST_NAME_MAX + 1];
     struct nearest nearest;
-    (void)snprintf(
-        wanted, sizeof(wanted), "%.*s", (int)from->name.len, (const char *)from->name.data);
+    (void)snprintf(wanted, sizeof(wanted), "%.*s", BYTES_ARG(name->name));
     nearest_init(&nearest, wanted);
-    declaring->catalog->each(declaring->catalog->context, offer, &nearest);
+    catalog->each(catalog->context, offer, &nearest);
     const char *best = nearest.best;
-    sql_fail(declaring->error, from->place.at, from->place.end,
-        "there is no stream, table or topic %s%s%s%s", wanted, best ? "; did you mean " : "",
-        best ? best : "", best ? "?" : "");
-}
-
-static void declare(void *context, const struct sql_from *from)
-{
-    struct declaring *declaring = context;
-    const struct sql_catalog *catalog = declaring->catalog;
-    for (size_t i = 0; i < declaring->seen_count; i++) {
-        if (word_same(declaring->seen[i]->name, from->name))
-            return;
-    }
-    if (from->schema.len || *declaring->error->text)
-        return;
-    if (declaring->seen_count < SQL_FROM_MAX)
-        declaring->seen[declaring->seen_count++] = from;
-    if (write_entry(catalog, from->name, declaring->script))
-        return;
-    if (!catalog->has_topic(catalog->context, from->name)) {
-        refuse_name(declaring, from);
-        return;
-    }
-    out_text(declaring->script, "CREATE TOPIC ");
-    sql_name_write(declaring->script, from->name);
-    out_text(declaring->script, ";\n");
+    sql_fail(error, name->place.at, name->place.end, "there is no stream, table or topic %s%s%s%s",
+        wanted, best ? "; did you mean " : "", best ? best : "", best ? "?" : "");
 }
 
 bool sql_catalog_declare(const struct sql_catalog *catalog, const struct sql_statement *statement,
     struct out *script, struct sql_error *error)
 {
-    struct declaring declaring = { catalog, script, error, { NULL }, 0 };
-    if (statement->kind == STATEMENT_INSERT)
-        (void)write_entry(catalog, statement->name, script);
-    sql_each_name(statement->query, declare, &declaring);
+    struct reading reading;
+    struct sql_entry target;
+    if (statement->kind == STATEMENT_INSERT &&
+        catalog->find(catalog->context, statement->name, &target)) {
+        out_printf(script, "%s;\n", target.declaration);
+        sql_entry_done(&target);
+    }
+    read_names(&reading, catalog, statement->query, script);
+    for (size_t i = 0; i < reading.count && !*error->text; i++) {
+        const struct read_name *name = &reading.names[i];
+        if (name->declared)
+            continue;
+        if (!catalog->has_topic(catalog->context, name->name))
+            refuse_name(catalog, name, error);
+        out_text(script, "CREATE TOPIC ");
+        sql_name_write(script, name->name);
+        out_text(script, ";\n");
+    }
+    arena_done(&reading.arena);
     return !*error->text;
 }
 

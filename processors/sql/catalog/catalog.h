@@ -8,7 +8,7 @@
 
 #include "processors/sql/language/syntax.h"
 
-/* A stream, a table, or a query INSERT INTO ... SELECT. No member is NULL. */
+/* A stream, a table, a view, or a query INSERT INTO ... SELECT. No member is NULL. */
 struct sql_entry {
     char *name;        /* as it was written */
     char *declaration; /* a CREATE statement with the columns and the topic; "" for INSERT INTO */
@@ -27,6 +27,12 @@ struct sql_catalog {
     void (*each)(void *context, void (*offer)(void *user, const char *name), void *user);
 };
 
+/* Return whether a query reads a name, directly or through views. */
+bool sql_catalog_reads(
+    const struct sql_catalog *catalog, const struct sql_query *query, struct bytes name);
+/* Return the topic of the first stream or table that a query reads, or NULL. The caller frees it
+ * with mem_free. */
+char *sql_catalog_first_topic(const struct sql_catalog *catalog, const struct sql_query *query);
 /* Append the declarations of the relations that a statement reads, and of the target of INSERT
  * INTO. Returns false and sets `error` if the statement reads an unknown name. */
 bool sql_catalog_declare(const struct sql_catalog *catalog, const struct sql_statement *statement,

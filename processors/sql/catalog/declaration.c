@@ -5,6 +5,17 @@
 #include "processors/sql/language/relation.h"
 #include "protocol/base/mem.h"
 
+bool declaration_is_view(const char *text)
+{
+    struct arena arena;
+    struct sql_error ignored = { 0 };
+    arena_init(&arena, SQL_ARENA_MAX);
+    const struct sql_statement *statement = sql_parse(&arena, bytes_text(text), &ignored);
+    bool is_view = statement && statement->kind == STATEMENT_CREATE_VIEW;
+    arena_done(&arena);
+    return is_view;
+}
+
 char *declaration_topic(const char *text)
 {
     struct arena arena;

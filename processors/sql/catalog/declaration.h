@@ -4,6 +4,7 @@
 
 #include "protocol/base/bytes.h"
 
+bool declaration_is_view(const char *text);
 /* Return the topic of a CREATE statement, which defaults to the declared name. Returns NULL if the
  * text is not valid. The caller frees the result with mem_free. */
 char *declaration_topic(const char *text);

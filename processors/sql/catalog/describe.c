@@ -22,22 +22,39 @@ static void write_origin(struct out *out, const struct sql_relation *relation, s
         out_text(out, definition->key ? "value, key" : "value");
 }
 
+static void write_row(struct out *out, const struct sql_column *column, struct bytes origin)
+{
+    struct out type = { 0 };
+    sql_type_write(&type, column->type);
+    out_text(out, "[");
+    json_write_string(out, column->name);
+    out_text(out, ",");
+    json_write_string(out, bytes_of(type.data, type.len));
+    out_text(out, ",");
+    json_write_string(out, origin);
+    out_text(out, "]");
+    out_done(&type);
+}
+
 void sql_describe(struct out *out, const struct sql_relation *relation)
 {
     out_text(out, "[");
     for (size_t i = 0; i < relation->column_count; i++) {
-        struct out type = { 0 }, origin = { 0 };
-        sql_type_write(&type, relation->columns[i].type);
+        struct out origin = { 0 };
         write_origin(&origin, relation, i);
-        out_text(out, i ? ",[" : "[");
-        json_write_string(out, relation->columns[i].name);
-        out_text(out, ",");
-        json_write_string(out, bytes_of(type.data, type.len));
-        out_text(out, ",");
-        json_write_string(out, bytes_of(origin.data, origin.len));
-        out_text(out, "]");
-        out_done(&type);
+        out_text(out, i ? "," : "");
+        write_row(out, &relation->columns[i], bytes_of(origin.data, origin.len));
         out_done(&origin);
+    }
+    out_text(out, "]");
+}
+
+void sql_describe_view(struct out *out, const struct sql_query *query)
+{
+    out_text(out, "[");
+    for (size_t i = 0; i < query->column_count; i++) {
+        out_text(out, i ? "," : "");
+        write_row(out, &query->columns[i], bytes_text("query"));
     }
     out_text(out, "]");
 }

@@ -23,6 +23,8 @@ struct sql_names {
         const struct sql_from *from, struct sql_error *error);
     const void *file_context;
     bool continuous; /* the query is not a SELECT that ends */
+    /* Return the statement CREATE VIEW of a name, or null. This pointer may be NULL. */
+    struct bytes (*view)(void *context, struct bytes name);
 };
 
 /* The expressions whose functions have allocated memory. */
@@ -57,11 +59,12 @@ struct sql_binder {
     const struct sql_names *names;
     struct sql_prepared *prepared;
     struct sql_error *error;
-    struct sql_query *query;  /* the query that is being bound */
-    struct bind_scope *scope; /* its names: see bind_scope.h */
-    struct bind_with *with;   /* the innermost query of WITH that is visible */
-    struct bytes column_name; /* of the column that was bound last; null: it was a field */
-    bool dialect_7;           /* see SQL_DIALECT_7 */
+    struct sql_query *query;      /* the query that is being bound */
+    struct bind_scope *scope;     /* its names: see bind_scope.h */
+    struct bind_with *with;       /* the innermost query of WITH that is visible */
+    const struct bind_view *view; /* the innermost view that is being bound */
+    struct bytes column_name;     /* of the column that was bound last; null: it was a field */
+    bool dialect_7;               /* see SQL_DIALECT_7 */
     uint32_t from_count;
     size_t steps; /* see SQL_STEPS_MAX */
     int depth;    /* of expressions and queries */

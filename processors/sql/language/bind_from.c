@@ -55,7 +55,7 @@ static void take_relation_columns(struct sql_binder *binder, struct sql_from *fr
 
 static void bind_name(struct sql_binder *binder, struct sql_from *from)
 {
-    if (bind_with_name(binder, from))
+    if (bind_with_name(binder, from) || bind_view_name(binder, from))
         return;
     from->relation = binder->names->find(binder->names->context, from->schema, from->name);
     if (!from->relation) {

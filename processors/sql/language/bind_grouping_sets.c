@@ -2,7 +2,8 @@
  * bind_grouping_sets.c - rewrites ROLLUP, CUBE and GROUPING SETS as a plain GROUP BY. See bind.h.
  *
  *     SELECT ..., SUM(x) FILTER (WHERE present)
- *     FROM (SELECT TRUE AS present, ... FROM ... WHERE ...) RIGHT JOIN (VALUES (0), (1), ...) AS s(n) ON TRUE
+ *     FROM (SELECT TRUE AS present, ... FROM ... WHERE ...)
+ *         RIGHT JOIN (VALUES (0), (1), ...) AS s(n) ON TRUE
  *     WHERE present OR n IN (the empty sets)
  *     GROUP BY CASE WHEN n IN (the sets with a) THEN a END, ..., n
  *

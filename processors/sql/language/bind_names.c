@@ -27,15 +27,26 @@ static struct sql_expr *copy_for(struct sql_binder *binder, const struct sql_exp
     return copy;
 }
 
+static const struct sql_expr *definition_of(const struct sql_from *from, size_t column)
+{
+    const struct sql_relation *relation = from->relation;
+    bool declared = relation && relation->definitions && column < relation->column_count;
+    return declared ? relation->definitions[column].expr : NULL;
+}
+
+bool bind_is_computed(const struct bind_name *name)
+{
+    return definition_of(name->from, name->column);
+}
+
 /* Return the value of a column. For a computed column, that is its expression. */
 static struct sql_expr *column_value(
     struct sql_binder *binder, struct sql_from *from, size_t column, struct sql_place place)
 {
-    const struct sql_relation *relation = from->relation;
-    if (!relation || !relation->definitions || column >= relation->column_count ||
-        !relation->definitions[column].expr)
+    const struct sql_expr *definition = definition_of(from, column);
+    if (!definition)
         return bind_new_column(binder, place, from, column);
-    struct sql_expr *expr = copy_for(binder, relation->definitions[column].expr, from, place);
+    struct sql_expr *expr = copy_for(binder, definition, from, place);
     bind_expr(binder, expr);
     return expr;
 }
@@ -331,5 +342,6 @@ void bind_column(struct sql_binder *binder, struct sql_expr *expr)
     struct sql_expr *value = bind_value(binder, found.name, found.parts == 2, expr->place);
     note_use(binder, scope, value);
     binder->column_name = expr->name_count == found.parts ? found.name->name : bytes_of(NULL, 0);
-    replace(binder, expr, value, found.parts);
+    bool whole = binder->dialect_7 && bind_is_computed(found.name); /* its fields were ignored */
+    replace(binder, expr, value, whole ? expr->name_count : found.parts);
 }

@@ -124,7 +124,7 @@ static void bind_step(struct sql_binder *binder, struct bind_with *named, struct
     convert_step(binder, first, step);
 }
 
-/* Return whether the SELECT that is being bound has this relation, and has it in each of its rows. */
+/* Return whether each row of the SELECT that is being bound has a row of this relation. */
 static bool is_inner_part(const struct sql_binder *binder, const struct sql_from *from)
 {
     bool inner = from->join != JOIN_LEFT && from->join != JOIN_FULL && !binder->query->qualify;

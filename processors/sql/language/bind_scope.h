@@ -83,6 +83,7 @@ struct sql_expr *bind_new_column(
 
 /* Return whether a relation of the current SELECT has a column of this name. */
 bool bind_has_column(struct sql_binder *binder, struct bytes name);
+bool bind_is_computed(const struct bind_name *name);
 /* Return the value of a name. `qualified`: it was written with its relation. */
 struct sql_expr *bind_value(struct sql_binder *binder, const struct bind_name *name, bool qualified,
     struct sql_place place);
@@ -119,6 +120,8 @@ struct sql_query *bind_qualify(struct sql_binder *binder, struct sql_query *quer
 void bind_explode(struct sql_binder *binder, struct sql_expr *call);
 /* Bind the relation with this name if it is a query of WITH. Returns false if it is none. */
 bool bind_with_name(struct sql_binder *binder, struct sql_from *from);
+/* The same for a view, which becomes a subquery. */
+bool bind_view_name(struct sql_binder *binder, struct sql_from *from);
 void bind_group_list(struct sql_binder *binder, struct sql_query *query);
 
 /* ---- grouping sets: bind_grouping_sets.c ----------------------------------------------------- */

@@ -47,7 +47,11 @@ static void expand_star(
         found = true;
         if (!name->in_star || (name->joined && !qualified) || is_excluded(star, name))
             continue;
-        struct sql_expr *value = bind_value(binder, name, qualified, star->place);
+        /* In dialect 7, * computes no column: that would change the rows that joins store. */
+        struct sql_expr *value =
+            binder->dialect_7 && bind_is_computed(name)
+                ? bind_new_column(binder, star->place, name->from, name->column)
+                : bind_value(binder, name, qualified, star->place);
         bind_add_item(binder, query,
             (struct sql_item){ .expr = value, .name = name->name, .is_column = true });
     }
@@ -94,6 +98,11 @@ static void bind_item(
     bind_expr(binder, item.expr);
     if (*binder->error->text)
         return;
+    if (item.after_number && item.expr->type.kind == SQL_DATE && !binder->dialect_7)
+        bind_fail(binder, item.expr->place,
+            "%.*s would only name this column: write INTERVAL before the number, or AS before the "
+            "name",
+            BYTES_ARG(item.name));
     item.is_column = written.kind == EXPR_COLUMN && binder->column_name.data;
     /* In dialect 7, a computed column has the name of its function. */
     bool by_column = (item.is_column || is_cast) && binder->column_name.data && !binder->dialect_7;

@@ -40,7 +40,7 @@ struct sql_expr *bind_export(
 
 /* ---- QUALIFY --------------------------------------------------------------------------------- */
 
-/* Return a condition that is computed in the inner query, as one of the outer query. A comparison of
+/* Return a condition of the inner query as one of the outer query. A comparison of
  * a window function with a constant stays outside, where a continuous query looks for it. */
 static struct sql_expr *lift(
     struct sql_binder *binder, struct sql_from *from, struct sql_expr *expr)

@@ -39,7 +39,6 @@ static inline void sql_scratch_reset(struct sql_scratch *scratch)
 }
 
 struct sql_frame {
-    const struct sql_value *rows[SQL_FROM_MAX];  /* by sql_from.index */
     const struct sql_value *groups, *aggregates; /* the values of the current group */
     struct sql_scratch scratch;
     int64_t now_ms;
@@ -50,7 +49,13 @@ struct sql_frame {
      * conversion. The result is then NULL. */
     bool failed;
     char error[200];
+    const struct sql_value *rows[SQL_FROM_MAX]; /* by sql_from.index */
 };
+/* Zero a frame but for its many rows. For code that makes a frame for each record. */
+static inline void sql_frame_init(struct sql_frame *frame)
+{
+    memset(frame, 0, offsetof(struct sql_frame, rows));
+}
 void sql_frame_done(struct sql_frame *frame);
 /* Mark the frame as failed, with this message. Returns an SQL NULL. */
 struct sql_value sql_row_fails(struct sql_frame *frame, const char *format, ...) PRINTF_LIKE(2, 3);

@@ -130,7 +130,7 @@ struct bytes parse_name(struct sql_parser *parser, const char *what)
     return bytes_of("", 0);
 }
 
-/* Return whether a token can be a part of a topic's name, and follows the one before it directly. */
+/* Return whether a token can be a part of a topic's name, and has no space before it. */
 static bool continues_name(const struct sql_token *token)
 {
     bool separator = token->kind == TOKEN_SIGN &&

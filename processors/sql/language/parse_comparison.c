@@ -68,8 +68,9 @@ static struct sql_expr *compare(
 /* Go back to a token, to make another copy of what starts there. */
 static void rewind_to(struct sql_parser *parser, const struct sql_token *token)
 {
+    enum { TOKEN_NODES = 16 }; /* nested copies grow exponentially, so refuse them early */
     if (parser->token > token)
-        parser->nodes += (size_t)(parser->token - token);
+        parser->nodes += TOKEN_NODES * (size_t)(parser->token - token);
     parser->token = *parser->error->text ? parser->last : token;
 }
 

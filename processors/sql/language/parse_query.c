@@ -74,6 +74,7 @@ static struct sql_item *parse_items(struct sql_parser *parser, size_t *ret_count
         struct sql_item item = { .expr = parse_expr(parser) };
         if (item.expr->kind == EXPR_STAR)
             parse_excluded(parser, item.expr);
+        item.after_number = parse_sees_alias(parser) && parser->token[-1].kind == TOKEN_NUMBER;
         item.named = parse_word(parser, "as") || parse_sees_alias(parser);
         if (item.named && item.expr->kind == EXPR_STAR && !parser->dialect_7)
             parse_fail(parser, "* stands for several columns, so it can't have a name");

@@ -107,6 +107,15 @@ static void parse_key_list(struct sql_parser *parser, struct sql_statement *stat
     }
 }
 
+static void parse_view(struct sql_parser *parser, struct sql_statement *statement)
+{
+    statement->kind = STATEMENT_CREATE_VIEW;
+    if (parse_sees_sign(parser, 0, "("))
+        statement->into_names = parse_names(parser, &statement->into_count);
+    parse_need_word(parser, "as");
+    statement->query = parse_query(parser);
+}
+
 static void parse_create(struct sql_parser *parser, struct sql_statement *statement)
 {
     if (parse_word(parser, "topic")) {
@@ -117,14 +126,19 @@ static void parse_create(struct sql_parser *parser, struct sql_statement *statem
     statement->replace = parse_words(parser, "or", "replace");
     (void)parse_word(parser, "source"); /* accept ksqlDB's CREATE SOURCE */
     statement->table = parse_word(parser, "table");
-    if (!statement->table && !parse_word(parser, "stream"))
-        parse_expected(parser, "STREAM or TABLE");
+    bool view = !statement->table && parse_word(parser, "view");
+    if (!statement->table && !view && !parse_word(parser, "stream"))
+        parse_expected(parser, "STREAM, TABLE or VIEW");
     if (parse_word(parser, "if")) {
         parse_need_word(parser, "not");
         parse_need_word(parser, "exists");
         statement->if_exists = true;
     }
     parse_object(parser, statement);
+    if (view) {
+        parse_view(parser, statement);
+        return;
+    }
     statement->kind = STATEMENT_CREATE;
     if (parse_sign(parser, "(")) {
         do {
@@ -173,17 +187,18 @@ static void parse_drop(struct sql_parser *parser, struct sql_statement *statemen
 {
     statement->kind = STATEMENT_DROP;
     statement->table = parse_word(parser, "table");
-    if (!statement->table && !parse_word(parser, "query"))
+    statement->view = !statement->table && parse_word(parser, "view");
+    if (!statement->table && !statement->view && !parse_word(parser, "query"))
         parse_need_word(parser, "stream");
     statement->if_exists = parse_words(parser, "if", "exists");
     parse_object(parser, statement);
-    statement->delete_topic = parse_words(parser, "delete", "topic");
+    statement->delete_topic = !statement->view && parse_words(parser, "delete", "topic");
 }
 
 static void parse_show(struct sql_parser *parser, struct sql_statement *statement)
 {
-    static const char *const lists[] = { "topics", "streams", "tables", "queries", "functions",
-        "groups", "processors" };
+    static const char *const lists[] = { "topics", "streams", "tables", "views", "queries",
+        "functions", "groups", "processors" };
     statement->kind = STATEMENT_SHOW;
     for (size_t i = 0; i < ARRAY_COUNT(lists); i++) {
         if (parse_word(parser, lists[i])) {
@@ -191,7 +206,8 @@ static void parse_show(struct sql_parser *parser, struct sql_statement *statemen
             return;
         }
     }
-    parse_expected(parser, "TOPICS, STREAMS, TABLES, QUERIES, FUNCTIONS, GROUPS or PROCESSORS");
+    parse_expected(
+        parser, "TOPICS, STREAMS, TABLES, VIEWS, QUERIES, FUNCTIONS, GROUPS or PROCESSORS");
 }
 
 static void parse_describe(struct sql_parser *parser, struct sql_statement *statement)

@@ -229,6 +229,7 @@ static const struct {
                  "query VARCHAR, dialect BIGINT, late BIGINT, dropped BIGINT, dead BIGINT" },
     { "streams", "name VARCHAR, topic VARCHAR, columns VARCHAR" },
     { "tables", "name VARCHAR, topic VARCHAR, columns VARCHAR" },
+    { "views", "name VARCHAR, statement VARCHAR" },
     { "functions", "name VARCHAR, help VARCHAR" },
 };
 

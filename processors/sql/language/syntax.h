@@ -34,7 +34,7 @@ enum sql_expr_kind {
     EXPR_IN_QUERY, /* args[0] is a value of `query`; both have the same type */
 };
 
-/* The name of the call that stands for (a, b, ...) until the parser has rewritten its comparison. */
+/* The name of the call that stands for (a, b, ...) until its comparison is rewritten. */
 #define SQL_ROW "(,)"
 
 struct sql_order {
@@ -220,7 +220,8 @@ struct sql_from {
 struct sql_item {
     struct sql_expr *expr;
     struct bytes name; /* of the column; never empty after bind.h */
-    bool named;        /* AS was given */
+    bool named;        /* it has an alias */
+    bool after_number; /* the alias follows a number, without AS */
     bool is_column;    /* set by bind.h: it was written as the name of a column */
 };
 
@@ -308,7 +309,8 @@ enum sql_statement_kind {
     STATEMENT_CREATE_FROM,  /* the same, with columns found in the topic's records */
     STATEMENT_CREATE_TOPIC, /* in scripts: a topic that is used without a declaration */
     STATEMENT_CREATE_AS,    /* starts a continuous query */
-    STATEMENT_INSERT,       /* INSERT INTO name SELECT: also continuous */
+    STATEMENT_CREATE_VIEW,
+    STATEMENT_INSERT, /* INSERT INTO name SELECT: also continuous */
     STATEMENT_INSERT_VALUES,
     STATEMENT_DROP,
     STATEMENT_SHOW,
@@ -335,6 +337,7 @@ struct sql_statement {
     struct sql_place place;
     bool dialect_7;          /* see SQL_DIALECT_7 */
     bool table;              /* TABLE, not STREAM */
+    bool view;               /* DROP VIEW */
     bool replace, if_exists; /* OR REPLACE; IF EXISTS or IF NOT EXISTS */
     bool delete_topic;       /* DROP ... DELETE TOPIC */
     struct bytes name;
@@ -350,7 +353,7 @@ struct sql_statement {
     struct sql_place watermark_place;
     int64_t delay_ms;
     struct sql_query *query;
-    struct bytes *into_names; /* INSERT INTO name (columns) */
+    struct bytes *into_names; /* INSERT INTO name (columns), or those of a view */
     size_t into_count;
     struct sql_statement *explained;
 };

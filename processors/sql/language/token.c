@@ -46,8 +46,9 @@ void sql_error_write(struct out *out, const struct sql_error *error, struct byte
     if (!text.len)
         return;
     for (size_t i = 0; i < at; i++) {
-        line += text.data[i] == '\n';
-        from = text.data[i] == '\n' ? i + 1 : from;
+        bool ends = text.data[i] == '\r' || text.data[i] == '\n';
+        line += ends && !(text.data[i] == '\n' && i && text.data[i - 1] == '\r');
+        from = ends ? i + 1 : from;
     }
     while (to < text.len && text.data[to] != '\n' && text.data[to] != '\r')
         to++;
@@ -68,6 +69,7 @@ struct lexer {
     struct bytes text;
     struct sql_error *error;
     size_t at;
+    bool dialect_7; /* its hint has been read */
 };
 
 static int peek(const struct lexer *lexer, size_t ahead)
@@ -84,16 +86,49 @@ static bool follows(const struct lexer *lexer, const char *text)
            memcmp(lexer->text.data + lexer->at, text, len) == 0;
 }
 
-/* Return the length of the space at the current position: a blank, a no-break space or a byte-order
- * mark. */
+/* Return the length of the space at the current position: a blank, one of Unicode's other spaces,
+ * or a byte-order mark. */
 static size_t space_len(const struct lexer *lexer)
 {
+    static const char *const others[] = { "\u2028", "\u2029", "\u202f", "\u205f", "\u2060",
+        "\u3000" };
     int c = peek(lexer, 0);
-    if (c == ' ' || (c >= '\t' && c <= '\r'))
-        return 1;
+    if (c < 0x80)
+        return c == ' ' || (c >= '\t' && c <= '\r');
     if (follows(lexer, "\xc2\xa0"))
         return 2;
-    return follows(lexer, "\xef\xbb\xbf") || follows(lexer, "\xe2\x80\x8b") ? 3 : 0;
+    bool other = follows(lexer, "\xe2\x80") && peek(lexer, 2) >= 0x80 && peek(lexer, 2) <= 0x8a;
+    for (size_t i = 0; i < ARRAY_COUNT(others); i++)
+        other |= follows(lexer, others[i]);
+    return follows(lexer, "\ufeff") || follows(lexer, "\u200b") || (other && !lexer->dialect_7) ? 3
+                                                                                                : 0;
+}
+
+/* A character that word processors put in place of one of SQL. */
+struct typographic {
+    const char *text, *kind, *plain;
+};
+
+static const struct typographic *find_typographic(const struct lexer *lexer)
+{
+    static const struct typographic all[] = { { "\u2018", "quote", "'" },
+        { "\u2019", "quote", "'" }, { "\u201a", "quote", "'" }, { "\u00b4", "quote", "'" },
+        { "\u201c", "quote", "\"" }, { "\u201d", "quote", "\"" }, { "\u201e", "quote", "\"" },
+        { "\u00ab", "quote", "\"" }, { "\u00bb", "quote", "\"" }, { "\u2011", "dash", "-" },
+        { "\u2013", "dash", "- or --" }, { "\u2014", "dash", "- or --" },
+        { "\u2212", "minus", "-" }, { "\u00d7", "sign", "*" }, { "\u2260", "sign", "<>" },
+        { "\u2264", "sign", "<=" }, { "\u2265", "sign", ">=" } };
+    for (size_t i = 0; i < ARRAY_COUNT(all) && peek(lexer, 0) >= 0x80 && !lexer->dialect_7; i++) {
+        if (follows(lexer, all[i].text))
+            return &all[i];
+    }
+    return NULL;
+}
+
+static void refuse_typographic(struct lexer *lexer, const struct typographic *found)
+{
+    sql_fail(lexer->error, (uint32_t)lexer->at, (uint32_t)(lexer->at + strlen(found->text)),
+        "this is a typographic %s: write %s", found->kind, found->plain);
 }
 
 /* Skip a comment. Returns false if there is none. */
@@ -101,7 +136,8 @@ static bool skip_comment(struct lexer *lexer)
 {
     size_t start = lexer->at;
     if (follows(lexer, "--")) {
-        while (peek(lexer, 0) >= 0 && peek(lexer, 0) != '\n')
+        while (peek(lexer, 0) >= 0 && peek(lexer, 0) != '\n' &&
+               (peek(lexer, 0) != '\r' || lexer->dialect_7))
             lexer->at++;
         return true;
     }
@@ -135,7 +171,11 @@ static struct bytes quoted(struct lexer *lexer, char quote)
     for (;; lexer->at++) {
         int c = peek(lexer, 0);
         if (c < 0) {
-            lexer->at = lexer->text.len;
+            for (lexer->at = from; lexer->at < lexer->text.len; lexer->at++) {
+                const struct typographic *found = find_typographic(lexer);
+                if (found && *found->plain == quote)
+                    refuse_typographic(lexer, found);
+            }
             sql_fail(lexer->error, (uint32_t)start, (uint32_t)start + 1,
                 quote == '\'' ? "this text has no closing quote"
                               : "this name has no closing quote");
@@ -169,7 +209,7 @@ static struct bytes word(struct lexer *lexer)
 {
     size_t from = lexer->at;
     while (starts_word(peek(lexer, 0)) || c_isdigit(peek(lexer, 0))) {
-        if (space_len(lexer))
+        if (space_len(lexer) || find_typographic(lexer))
             break;
         lexer->at++;
     }
@@ -188,7 +228,7 @@ static struct bytes number(struct lexer *lexer)
     if ((peek(lexer, 0) | 0x20) == 'e' && c_isdigit(peek(lexer, 1 + (size_t)sign)))
         for (lexer->at += 1 + (size_t)sign; c_isdigit(peek(lexer, 0));)
             lexer->at++;
-    if (starts_word(peek(lexer, 0)) && !space_len(lexer))
+    if (starts_word(peek(lexer, 0)) && !space_len(lexer) && !find_typographic(lexer))
         sql_fail(lexer->error, (uint32_t)from, (uint32_t)lexer->at + 1,
             "a name can't begin with a digit, unless it is in double quotes");
     return bytes_of(lexer->text.data + from, lexer->at - from);
@@ -220,10 +260,10 @@ static struct bytes sign(struct lexer *lexer)
     static const char *const signs[] = { "->>", "->", "=>", "<>", "!=", "<=", ">=", "||",
         "::", ":=", ":", "{", "}", "==", "+", "-", "*", "/", "%", "=", "<", ">", "(", ")", "[", "]",
         ",", ".", ";" };
-    static const char *const typographic[] = { "\xe2\x80\x98", "\xe2\x80\x99", "\xe2\x80\x9c",
-        "\xe2\x80\x9d" };
+    const struct typographic *typographic = find_typographic(lexer);
     if (follows(lexer, SQL_DIALECT_7)) {
         lexer->at += strlen(SQL_DIALECT_7);
+        lexer->dialect_7 = true;
         return bytes_text(SQL_DIALECT_7);
     }
     for (size_t i = 0; i < ARRAY_COUNT(signs); i++) {
@@ -232,11 +272,8 @@ static struct bytes sign(struct lexer *lexer)
         lexer->at += strlen(signs[i]);
         return bytes_text(signs[i]);
     }
-    for (size_t i = 0; i < ARRAY_COUNT(typographic); i++) {
-        if (follows(lexer, typographic[i]))
-            sql_fail(lexer->error, (uint32_t)lexer->at, (uint32_t)lexer->at + 3,
-                "this is a typographic quote: write %s", i < 2 ? "'" : "\"");
-    }
+    if (typographic)
+        refuse_typographic(lexer, typographic);
     sql_fail(lexer->error, (uint32_t)lexer->at, (uint32_t)lexer->at + 1,
         c_isprint(peek(lexer, 0)) ? "unexpected character '%c'" : "unexpected character 0x%02x",
         peek(lexer, 0));
@@ -250,8 +287,7 @@ static struct sql_token next_token(struct lexer *lexer)
     skip_space(lexer);
     token.at = (uint32_t)lexer->at;
     int c = peek(lexer, 0);
-    bool typographic = follows(lexer, "\xe2\x80\x98") || follows(lexer, "\xe2\x80\x99") ||
-                       follows(lexer, "\xe2\x80\x9c") || follows(lexer, "\xe2\x80\x9d");
+    bool typographic = find_typographic(lexer);
     if (c >= 0) {
         token.kind = c == '\''                                                 ? TOKEN_STRING
                      : c == '"' || c == '`'                                    ? TOKEN_NAME

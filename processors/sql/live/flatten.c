@@ -3,12 +3,16 @@
 
 #include "processors/sql/language/parse.h"
 
-static bool has_over(const struct sql_expr *expr)
+/* Merged queries share their expressions, which can grow exponentially with each level. */
+enum { SHARED_NODES_MAX = 2000 };
+
+/* Return whether an expression has no OVER, and at most *left nodes. Subtracts them from *left. */
+static bool can_share(const struct sql_expr *expr, size_t *left)
 {
-    bool found = expr->over;
-    for (size_t i = 0; i < expr->arg_count && !found; i++)
-        found = has_over(expr->args[i]);
-    return found;
+    bool can = !expr->over && (*left)-- > 0;
+    for (size_t i = 0; i < expr->arg_count && can; i++)
+        can = can_share(expr->args[i], left);
+    return can;
 }
 
 /* Return whether each row of the query is computed from one row of its relations. */
@@ -18,7 +22,8 @@ static bool is_simple(const struct sql_query *query)
                   !query->limit && !query->offset && !query->other && !query->with &&
                   !query->row_count && !query->partition_count && query->emit == EMIT_DEFAULT;
     for (size_t i = 0; i < query->item_count && simple; i++)
-        simple = !has_over(query->items[i].expr);
+        simple = can_share(
+            query->items[i].expr, &(size_t){ query->dialect_7 ? SIZE_MAX : SHARED_NODES_MAX });
     return simple;
 }
 

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "processors/sql/language/names.h"
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/words.h"
 #include "processors/sql/live/flatten.h"
@@ -32,9 +33,19 @@ static void each(void *context, void (*offer)(void *user, struct bytes name), vo
         offer(user, script->relations[i]->name);
 }
 
+static struct bytes find_view(void *context, struct bytes name)
+{
+    const struct sql_script *script = context;
+    for (size_t i = script->view_count; i > 0; i--) {
+        if (word_same(script->views[i - 1].name, name))
+            return script->views[i - 1].text;
+    }
+    return bytes_of(NULL, 0);
+}
+
 struct sql_names sql_script_names(struct sql_script *script)
 {
-    return (struct sql_names){ find, each, script };
+    return (struct sql_names){ find, each, script, .view = find_view };
 }
 
 static void add_relation(struct sql_script *script, const struct sql_relation *relation)
@@ -60,8 +71,33 @@ static void add_output(
     out_done(&text);
 }
 
-static void add_statement(
-    struct sql_script *script, struct sql_statement *statement, struct sql_error *error)
+/* Check that a statement does not take a view for a stream or a table, or the other way round. */
+static bool check_view_name(
+    struct sql_script *script, const struct sql_statement *statement, struct sql_error *error)
+{
+    bool is_view = statement->kind == STATEMENT_CREATE_VIEW;
+    if (statement->name.len && (is_view ? sql_script_find(script, statement->name) != NULL
+                                        : find_view(script, statement->name).data != NULL))
+        sql_fail(error, statement->name_place.at, statement->name_place.end, "%.*s is %s",
+            BYTES_ARG(statement->name), is_view ? "a stream or a table" : "a view");
+    return !*error->text;
+}
+
+/* Give the further columns of a name a number, unless AS has named them. */
+static void rename_duplicates(struct sql_script *script, struct sql_query *query)
+{
+    if (query->dialect_7)
+        return;
+    sql_rename_duplicates(&script->arena, query->columns, query->column_count);
+    for (size_t i = 0; i < query->item_count; i++) {
+        if (query->items[i].named)
+            query->columns[i].name = query->items[i].name;
+        query->items[i].name = query->columns[i].name;
+    }
+}
+
+static void add_statement(struct sql_script *script, struct sql_statement *statement,
+    struct bytes text, struct sql_error *error)
 {
     struct sql_names names = sql_script_names(script);
     names.continuous = true;
@@ -72,6 +108,10 @@ static void add_statement(
         return;
     case STATEMENT_CREATE_TOPIC:
         add_relation(script, sql_declare_topic(&script->arena, statement->name));
+        return;
+    case STATEMENT_CREATE_VIEW:
+        *SQL_APPEND(&script->arena, script->views, script->view_count) =
+            (struct sql_view){ statement->name, text };
         return;
     case STATEMENT_CREATE_AS:
     case STATEMENT_INSERT: break;
@@ -94,6 +134,8 @@ static void add_statement(
     if (*error->text ||
         sql_bind(&script->arena, statement->query, &names, &script->prepared, error))
         return;
+    if (statement->kind == STATEMENT_CREATE_AS)
+        rename_duplicates(script, statement->query);
     live_flatten(script, statement->query, error);
     if (*error->text ||
         sql_bind_times(&script->arena, statement->query, &names, &script->prepared, error))
@@ -120,8 +162,8 @@ int sql_script_read(struct sql_script *script, struct bytes text, struct sql_err
         struct sql_statement *statement =
             sql_parse(&script->arena, bytes_of(rest.data, end - at), error);
         size_t queries = script->query_count;
-        if (statement)
-            add_statement(script, statement, error);
+        if (statement && check_view_name(script, statement, error))
+            add_statement(script, statement, bytes_of(rest.data, end - at), error);
         if (script->query_count > queries)
             *SQL_APPEND(&script->arena, script->places, queries) = (uint32_t)at;
         if (*error->text) { /* its position is relative to the statement */

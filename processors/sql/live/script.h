@@ -17,6 +17,10 @@ struct sql_script {
     struct bytes text; /* a copy */
     const struct sql_relation **relations;
     size_t relation_count;
+    struct sql_view {
+        struct bytes name, text;
+    } * views;
+    size_t view_count;
     struct sql_statement **queries; /* CREATE ... AS SELECT, and INSERT INTO ... SELECT */
     size_t query_count;
     uint32_t *places; /* where each query begins in `text` */

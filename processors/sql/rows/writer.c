@@ -93,7 +93,8 @@ void sql_write_order(struct out *out, const struct sql_order *order, struct sql_
         return;
     }
     if (value.tag == VALUE_TEXT && sql_is_nested(order->expr->type) && !order->dialect_7) {
-        struct sql_frame frame = { 0 };
+        struct sql_frame frame;
+        sql_frame_init(&frame);
         sql_order_write(out, &frame, value, order->expr->type);
         sql_scratch_done(&frame.scratch);
     } else {

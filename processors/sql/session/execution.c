@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "processors/sql/adhoc/file.h"
+#include "processors/sql/catalog/declaration.h"
 #include "processors/sql/catalog/describe.h"
 #include "processors/sql/language/parse.h"
 #include "processors/sql/rows/written.h"
@@ -55,11 +56,13 @@ static void resolve_select(struct sql_execution *execution, const struct sql_cat
     (void)sql_catalog_declare(catalog, select, &execution->declaration, &execution->error);
 }
 
-static void resolve_show(struct sql_execution *execution, const struct sql_catalog *catalog)
+/* Resolve SELECT * FROM name. */
+static void resolve_all(
+    struct sql_execution *execution, const struct sql_catalog *catalog, const char *schema)
 {
     struct out text = { 0 };
-    struct bytes list = execution->statement->name;
-    out_printf(&text, "SELECT * FROM system.%.*s", (int)list.len, (const char *)list.data);
+    out_printf(&text, "SELECT * FROM %s", schema);
+    sql_name_write(&text, execution->statement->name);
     const struct sql_statement *select = sql_parse(&execution->arena,
         bytes_of(arena_copy(&execution->arena, text.data, text.len), text.len), &execution->error);
     CHECK(select);
@@ -184,6 +187,33 @@ static void resolve_topic(struct sql_execution *execution, const struct sql_cata
         fail_topic(execution, -ENOENT);
 }
 
+static void describe_view(
+    struct sql_execution *execution, const struct sql_catalog *catalog, const char *declaration)
+{
+    resolve_all(execution, catalog, "");
+    if (bind_select(execution, NULL))
+        sql_describe_view(&execution->rows, execution->query);
+    execution->error.at = execution->statement->name_place.at;
+    execution->error.end = execution->statement->name_place.end;
+    execution->state = EXECUTION_ANSWERED;
+    execution->columns = sql_describe_columns;
+    out_text(&execution->message, declaration);
+}
+
+static void resolve_view(struct sql_execution *execution, const struct sql_catalog *catalog)
+{
+    const struct sql_statement *statement = execution->statement;
+    if (sql_catalog_reads(catalog, statement->query, statement->name))
+        fail(execution, -EINVAL, statement->name_place,
+            "this view would read itself: give it another name");
+    resolve_select(execution, catalog, statement);
+    if (bind_select(execution, NULL) && statement->into_count > statement->query->column_count)
+        fail(execution, -EINVAL, statement->name_place, "this view has more names than columns");
+    execution->declaration.len = 0;
+    out_bytes(&execution->declaration, execution->text.data, execution->text.len);
+    execution->state = EXECUTION_DECLARED;
+}
+
 static void resolve_describe(struct sql_execution *execution, const struct sql_catalog *catalog)
 {
     const struct sql_statement *statement = execution->statement;
@@ -196,7 +226,9 @@ static void resolve_describe(struct sql_execution *execution, const struct sql_c
     }
     execution->state = EXECUTION_ANSWERED;
     url_passwords_hide(entry.query);
-    if (*entry.declaration)
+    if (declaration_is_view(entry.declaration))
+        describe_view(execution, catalog, entry.declaration);
+    else if (*entry.declaration)
         describe(execution, bytes_text(entry.declaration));
     if (*entry.declaration && *entry.query)
         out_printf(&execution->message, "\nQuery: %s", entry.query);
@@ -311,13 +343,15 @@ void sql_execution_resolve(struct sql_execution *execution, const struct sql_cat
     else if (statement->kind == STATEMENT_SELECT && !statement->query->emit)
         resolve_select(execution, catalog, statement);
     else if (statement->kind == STATEMENT_SHOW)
-        resolve_show(execution, catalog);
+        resolve_all(execution, catalog, "system.");
     else if (statement->kind == STATEMENT_EXPLAIN)
         explain(execution, catalog);
     else if (statement->kind == STATEMENT_DESCRIBE)
         resolve_describe(execution, catalog);
     else if (statement->kind == STATEMENT_CREATE || statement->kind == STATEMENT_CREATE_FROM)
         resolve_create(execution, catalog);
+    else if (statement->kind == STATEMENT_CREATE_VIEW)
+        resolve_view(execution, catalog);
     (void)check_error(execution);
 }
 

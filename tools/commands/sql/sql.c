@@ -151,6 +151,11 @@ static int execute_file(struct sql_backend *backend, const char *path)
         command_error(&backend->settings->common.settings, "%s: it is not valid UTF-16", path);
         code = EXIT_FAILED;
     }
+    if (!code && text.len && memchr(text.data, 0, text.len)) {
+        command_error(&backend->settings->common.settings,
+            "%s: it has zero bytes; a file in UTF-16 needs a byte-order mark", path);
+        code = EXIT_FAILED;
+    }
     if (!code)
         code = sql_execute_all(backend, text, false);
     out_done(&content);

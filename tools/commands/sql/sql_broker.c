@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "processors/sql/language/token.h"
 #include "protocol/base/mem.h"
 #include "protocol/formats/json/json.h"
 #include "tools/cli/control.h"
@@ -138,6 +139,10 @@ static int execute(
     };
     struct out response = { 0 };
     struct page page;
+    if (text.len > SQL_TEXT_MAX) {
+        sql_complain(backend, "the statement is longer than %d bytes", SQL_TEXT_MAX);
+        return EXIT_FAILED;
+    }
     json_t *body = json_pack("{s:s%, s:I}", "sql", (const char *)text.data, text.len, "memory",
         (json_int_t)settings->memory_mb << 20);
     if (!body) {

@@ -1,6 +1,7 @@
 /* sql_print.c - prints rows as a table, as JSON lines, as CSV or into a workbook. See sql.h. */
 #include <stdio.h>
 
+#include "processors/sql/language/names.h"
 #include "protocol/base/mem.h"
 #include "protocol/formats/json/json.h"
 #include "protocol/text/terminal.h"
@@ -10,7 +11,7 @@
 enum { TABLE_CELLS_MAX = 50000 }; /* cells that are buffered to align the columns */
 
 /* Return the text of a JSON value; NULL for null. */
-static char *value_text(struct bytes value)
+static char *cell_text(struct bytes value)
 {
     struct json_string string;
     const char *at = (const char *)value.data;
@@ -27,6 +28,24 @@ static void free_texts(char **texts, size_t count)
 {
     for (size_t i = 0; i < count; i++)
         mem_free(texts[i]);
+}
+
+/* Make the names differ, because a JSON object keeps only one member of a name. */
+static void rename_duplicates(struct sql_printer *printer)
+{
+    struct arena arena;
+    struct sql_column *columns = mem_zalloc(printer->column_count + 1, sizeof(*columns));
+    arena_init(&arena, SIZE_MAX);
+    for (size_t i = 0; i < printer->column_count; i++)
+        columns[i].name = bytes_text(printer->names[i] ? printer->names[i] : "");
+    sql_rename_duplicates(&arena, columns, printer->column_count);
+    for (size_t i = 0; i < printer->column_count; i++) {
+        char *name = mem_strndup((const char *)columns[i].name.data, columns[i].name.len);
+        mem_free(printer->names[i]);
+        printer->names[i] = name;
+    }
+    arena_done(&arena);
+    mem_free(columns);
 }
 
 void sql_print_columns(struct sql_printer *printer, struct bytes columns)
@@ -46,8 +65,10 @@ void sql_print_columns(struct sql_printer *printer, struct bytes columns)
             continue;
         while (json_next(&members, &name, &value))
             *(json_string_is(&name, bytes_text("name")) ? &printer->names[at]
-                                                        : &printer->types[at]) = value_text(value);
+                                                        : &printer->types[at]) = cell_text(value);
     }
+    if (printer->output == OUTPUT_JSON)
+        rename_duplicates(printer);
     if (printer->output != OUTPUT_WORKBOOK)
         return;
     workbook_sheet(printer->workbook);
@@ -105,22 +126,32 @@ static void write_cell(struct out *out, const char *text)
     out_text(out, quotes ? "\"" : "");
 }
 
+static void print_csv_header(struct sql_printer *printer)
+{
+    struct out line = { 0 };
+    if (printer->heads || !printer->column_count)
+        return;
+    for (size_t i = 0; i < printer->column_count; i++) {
+        out_text(&line, i ? "," : "");
+        write_cell(&line, printer->names[i]);
+    }
+    out_text(&line, "\r\n");
+    (void)terminal_data(bytes_of(line.data, line.len));
+    out_done(&line);
+    printer->heads = true;
+}
+
 static void print_csv(struct sql_printer *printer, struct bytes row)
 {
     struct json_iter iter;
     struct json_string name;
     struct bytes value;
     struct out line = { 0 };
-    for (size_t i = 0; i < printer->column_count && !printer->heads; i++) {
-        out_text(&line, i ? "," : "");
-        write_cell(&line, printer->names[i]);
-    }
-    out_text(&line, printer->heads ? "" : "\r\n");
-    printer->heads = true;
+    print_csv_header(printer);
     bool first = true;
     for (bool more = json_open(&iter, row); more && json_next(&iter, &name, &value);
          first = false) {
-        char *text = value_text(value);
+        char *text = cell_text(value);
         out_text(&line, first ? "" : ",");
         write_cell(&line, text);
         mem_free(text);
@@ -156,6 +187,8 @@ static void print_json_row(const struct sql_printer *printer, struct bytes row)
 void sql_print_flush(struct sql_printer *printer)
 {
     struct table table;
+    if (printer->output == OUTPUT_CSV)
+        print_csv_header(printer);
     (void)terminal_flush();
     if (printer->output != OUTPUT_TABLE || !printer->column_count ||
         (!printer->cell_count && printer->heads))
@@ -194,7 +227,7 @@ static void keep_row(struct sql_printer *printer, struct bytes row)
         return;
     while (json_next(&iter, &name, &value)) {
         mem_grow(printer->cells, &printer->cell_capacity, printer->cell_count + 1);
-        char *text = value_text(value);
+        char *text = cell_text(value);
         for (char *at = text; at && *at; at++)
             *at = strchr("\t\r\n", *at) ? ' ' : *at; /* a row of a table is one line */
         printer->cells[printer->cell_count++] = text;

@@ -45,8 +45,9 @@ static struct shell {
 static const char *const words[] = { "SELECT", "FROM", "WHERE", "GROUP BY", "HAVING", "ORDER BY",
     "LIMIT", "JOIN", "LEFT JOIN", "WITHIN", "UNNEST", "TUMBLE", "HOP", "SESSION", "EMIT CHANGES",
     "EMIT FINAL", "CREATE STREAM", "CREATE TABLE", "INSERT INTO", "VALUES", "SHOW", "TOPICS",
-    "STREAMS", "TABLES", "QUERIES", "FUNCTIONS", "GROUPS", "PROCESSORS", "DESCRIBE", "EXPLAIN",
-    "PAUSE", "RESUME", "DROP", "FROM TOPIC", "DISTINCT", "INTERVAL", "BETWEEN", "COUNT" };
+    "STREAMS", "TABLES", "VIEW", "VIEWS", "QUALIFY", "QUERIES", "FUNCTIONS", "GROUPS", "PROCESSORS",
+    "DESCRIBE", "EXPLAIN", "PAUSE", "RESUME", "DROP", "FROM TOPIC", "DISTINCT", "INTERVAL",
+    "BETWEEN", "COUNT" };
 
 static char *match(const char *text, int state)
 {

@@ -147,12 +147,6 @@ static bool print_row(void *context, const struct sql_value *values)
     return ++printing->rows % 3; /* take the rows in pieces */
 }
 
-static const struct sql_relation *find_relation(
-    void *context, struct bytes schema, struct bytes name)
-{
-    return sql_script_find(context, name);
-}
-
 static char *run_query(const struct sql_topics *topics, struct sql_script *script,
     struct sql_query *query, enum sql_engine engine, size_t memory)
 {
@@ -202,8 +196,9 @@ char *sql_test_select(
     int r = sql_script_read(&script, bytes_of(text, (size_t)(select - text)), &error);
     struct sql_statement *statement =
         r == 0 ? sql_parse(&script.arena, bytes_text(select), &error) : NULL;
-    const struct sql_names names = { find_relation, NULL, &script, sql_file_declare,
-        (void *)(uintptr_t)&topics->source };
+    struct sql_names names = sql_script_names(&script);
+    names.file = sql_file_declare;
+    names.file_context = &topics->source;
     if (statement && sql_bind(&script.arena, statement->query, &names, &prepared, &error) == 0)
         result = run_query(topics, &script, statement->query, engine, memory);
     else

@@ -183,6 +183,7 @@ TEST(grammar, aliases)
         { "SELECT (SELECT t.id) FROM t GROUP BY g", "error: the column id must be in GROUP BY" },
         { "SELECT g, (SELECT COUNT(*) FROM t i WHERE i.g = t.g) FROM t GROUP BY g ORDER BY g",
             "a|2\nb|1\n" },
+        { "SELECT DATE '2026-01-01' + 1 MONTH", "error: MONTH would only name this column" },
         { "SELECT * x FROM t", "error: * stands for several columns" },
         { "SELECT * FROM (SELECT id FROM t EMIT CHANGES)",
             "error: EMIT and PARTITION BY must stand" },
@@ -270,9 +271,30 @@ TEST(grammar, names)
     static const struct example examples[] = {
         { "SELECT e.twice FROM app.user-events AS e", "6\n" },
         { "SELECT * EXCEPT (m) FROM app.user-events", "3|6|AB|ab\n" },
+        { "/*+ dialect 7 */ SELECT twice FROM (SELECT * FROM app.user-events)", "NULL\n" },
         { "SELECT loud FROM (SELECT loud FROM app.user-events)", "AB\n" },
         { "/*+ dialect 7 */ SELECT upper FROM (SELECT loud FROM app.user-events)", "AB\n" },
         { "SELECT twice FROM app.user-events AS e(b, twice, loud, a)", "6\n" },
+    };
+    check(examples, ARRAY_COUNT(examples));
+}
+
+TEST(grammar, views)
+{
+    static const struct example examples[] = {
+        { "CREATE VIEW v (k) AS SELECT id, g FROM t WHERE id > 1; SELECT a.k, b.g FROM v a JOIN v "
+          "b ON a.k < b.k",
+            "2|b\n" },
+        { "CREATE VIEW v AS SELECT * FROM t JOIN u ON t.id + 2 = u.id; SELECT id, id_1 FROM v "
+          "ORDER BY 1",
+            "1|3\n2|4\n" },
+        { "CREATE VIEW v AS SELECT MAX(id) AS m FROM t; WITH t AS (SELECT 9 AS id) SELECT m FROM v",
+            "3\n" },
+        { "CREATE VIEW v AS SELECT s FROM t; SELECT (SELECT 1 FROM v) FROM u",
+            "error: in the view v: there is no column s" },
+        { "CREATE VIEW v AS SELECT * FROM w; CREATE VIEW w AS SELECT * FROM v; SELECT * FROM v",
+            "error: in the view v: the view v reads itself" },
+        { "CREATE VIEW t AS SELECT 1; SELECT 1", "error: t is a stream or a table" },
     };
     check(examples, ARRAY_COUNT(examples));
 }

@@ -49,6 +49,13 @@ TEST(statement_size, has_a_limit)
             "error: GROUP BY can have at most 4096 " },
         { "SELECT ", "true > ALL (SELECT ", "true", ")", "", 60, complex },
         { "SELECT ", "+ ", "a", "", " FROM t", 400000, "5\n" },
+        { "SELECT COUNT(*) FROM (VALUES (1, 'a')", ",(2, 'b')", "", "", ")", 9999, "10000\n" },
+        { "", "SELECT a + a - a AS a FROM (", "SELECT a FROM t", ")", "", 100, "5\n" },
+        { "SELECT ", "(SELECT ", "a", ")", " FROM t", 100, "5\n" },
+        { "SELECT COUNT(*) FROM t", " JOIN t USING (a)", "", "", "", 60, "1\n" },
+        { "SELECT a FROM t", " UNION SELECT a FROM t", "", "", "", 500, "5\n" },
+        { "SELECT a FROM t WHERE ", "a = 1 OR ", "a = 5", "", "", 2000, "5\n" },
+        { "SELECT COUNT(*) FROM (SELECT 1", " UNION ALL SELECT 2", "", "", ")", 1999, "2000\n" },
     };
     for (size_t i = 0; i < ARRAY_COUNT(statements); i++) {
         char *rows = run(&statements[i]);
@@ -75,4 +82,28 @@ TEST(statement_size, counts_computed_columns)
     mem_free(rows);
     out_done(&script);
     sql_topics_done(&topics);
+}
+
+/* Each of many queries reads the one before it twice. */
+static void check_chain(const char *start, bool views, const char *wanted)
+{
+    struct out text = { 0 };
+    out_text(&text, start);
+    for (int i = 1; i <= 60; i++)
+        out_printf(&text, "%s q%d AS (SELECT x.a + y.a - x.a AS a FROM q%d x, q%d y)",
+            views ? "; CREATE VIEW" : ",", i, i - 1, i - 1);
+    out_text(&text, views ? ";" : "");
+    *out_add(&text, 1) = '\0';
+    char *rows =
+        run(&(struct growing){ (const char *)text.data, "", "", "", " SELECT a FROM q60" });
+    cr_expect(strncmp(rows, wanted, strlen(wanted)) == 0, "%.200s", rows);
+    mem_free(rows);
+    out_done(&text);
+}
+
+TEST(statement_size, does_not_grow_with_shared_queries)
+{
+    check_chain("WITH q0 AS (SELECT a FROM t)", false, "5\n");
+    check_chain("CREATE VIEW q0 AS SELECT a FROM t", true,
+        "error: in the view q60: a statement can have at most 1000 relations");
 }
