@@ -6,7 +6,8 @@ import sys
 import harness
 
 PACKAGES = ["confluent-kafka==2.16.1", "kafka-python==3.0.12", "aiokafka==0.14.0", "pytest==9.2.0", "duckdb==1.5.5"]
-VENV = harness.BUILD / "wire-venv"
+PACKAGES += ["duckdb-extension-tpch==1.5.5"] * harness.LONG
+VENV = harness.BUILD / ("wire-venv-long" if harness.LONG else "wire-venv")
 
 
 def venv_python():

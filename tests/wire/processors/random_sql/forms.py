@@ -126,7 +126,7 @@ GROUP_AGGREGATES = """
 d id: PERCENTILE_CONT({0|0.25|0.9|1}) WITHIN GROUP (ORDER BY $x)
 x imv: PERCENTILE_DISC({0.3|0.5|1}) WITHIN GROUP (ORDER BY $x)
 v: STRING_AGG($v, ',' ORDER BY $1 {ASC|DESC})
-x imv: {MAX_BY|MIN_BY}($x, $2)
+x iv: {MAX_BY|MIN_BY}($x, $2)
 v: {MAX_BY|MIN_BY}(CAST($i AS VARCHAR), $2)
 """
 # They give the same result for all rows that ORDER BY does not tell apart.
