@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
-"""sql.py - the same queries in Millrace, Flink SQL and Spark SQL.
+"""sql.py - the same queries in Millrace, Flink SQL, Spark SQL and DuckDB.
 
     MILLRACE_BUILD=build FLINK_LIBS=DIR SPARK_LIBS=DIR tests/bench/sql/sql.py [--queries q0,q5,hashtags] [--rounds 3]
 
-FLINK_LIBS and SPARK_LIBS are directories with the jars of pom.xml. What is missing is not measured.
+FLINK_LIBS and SPARK_LIBS are directories with the jars of pom.xml. What is missing is not measured. DuckDB answers the
+questions, from a file with the JSON values of the same records.
 
 q0 to q22 are continuous queries of the benchmark Nexmark over the events of nexmark.c (github.com/nexmark/nexmark,
 Apache-2.0; the queries in queries/ ask what its queries ask). All sides read the same topic of a Millrace broker and
@@ -36,6 +37,7 @@ import typing
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parents[1] / "wire" / "lib"), str(HERE.parents[1] / "wire" / "jvm"),
                 str(HERE.parent), str(HERE.parent / "compare")]
+import duck
 import harness
 import processors
 from broker import WARM_MB, warm
@@ -250,6 +252,23 @@ class Spark(Side):
         return [self.jvm.process.pid]
 
 
+class DuckDB(Side):
+    """Answers the questions in this process, with a thread for each core."""
+
+    def __init__(self, broker: harness.Broker, topic: str) -> None:
+        self.file, self.database = broker.directory / "values.json", duck.duckdb.connect()
+        with open(self.file, "wb") as file:
+            subprocess.run([harness.MILLRACE, "consume", topic, "-b", broker.bootstrap, "--format", r"%v\n"],
+                           stdout=file, check=True)
+
+    def ask(self, question: str) -> Answer:
+        result = self.database.execute((HERE / "queries" / "duckdb" / f"{question}.sql").read_text(), [str(self.file)])
+        return [dict(zip([column[0] for column in result.description], row)) for row in result.fetchall()]
+
+    def pids(self) -> list[int]:
+        return [os.getpid()]
+
+
 class Site:
     """A broker with the events or the posts of nexmark.c, and the sides that work with it."""
 
@@ -271,6 +290,8 @@ class Site:
             self.sides.append(Millrace(self.broker, topic))
         if kind == "events" and os.environ.get("FLINK_LIBS"):
             self.sides.append(Flink(self.broker, os.environ["FLINK_LIBS"], self.directory))
+        if kind == "posts":
+            self.sides.append(DuckDB(self.broker, topic))
         if kind == "posts" and os.environ.get("SPARK_LIBS"):
             self.sides.append(Spark(self.broker, os.environ["SPARK_LIBS"], self.directory))
 
