@@ -4,10 +4,12 @@
 #include <errno.h>
 #include <sqlite3.h>
 #include <stdio.h>
+#include <sys/statvfs.h>
 
 enum {
     ID_SIZE = 8,
-    CACHE_SHARE = 8, /* the cache of pages takes this part of the memory limit */
+    CACHE_SHARE = 8,      /* the cache of pages takes this part of the memory limit */
+    LOOK_BYTES = 1 << 20, /* the free space of the disk is read after each so many */
 };
 
 struct spill {
@@ -15,6 +17,9 @@ struct spill {
     sqlite3_stmt *insert, *drop;
     uint64_t tables;
     struct out key;
+    char *directory;  /* of the file; NULL: SQLite has not created it yet */
+    uint64_t reserve; /* bytes of its disk that must stay free, for the broker and others */
+    size_t added;     /* bytes since the free space was read */
 };
 
 /* Return whether a call of SQLite has succeeded. Otherwise set the error. */
@@ -40,6 +45,7 @@ static void spill_done(void *object)
     (void)sqlite3_finalize(spill->drop);
     (void)sqlite3_close_v2(spill->db);
     out_done(&spill->key);
+    sqlite3_free(spill->directory);
 }
 
 static bool prepare(struct executor *executor, const char *text, sqlite3_stmt **ret)
@@ -88,10 +94,36 @@ static void execute(struct executor *executor, sqlite3_stmt *statement)
     (void)sqlite3_reset(statement);
 }
 
+/* End the query if half of the space is gone that was free when its file was created. */
+static void check_space(struct executor *executor)
+{
+    struct spill *spill = executor->spill;
+    struct statvfs disk;
+    spill->added = 0;
+    if (!spill->directory) {
+        (void)sqlite3_file_control(
+            spill->db, "main", SQLITE_FCNTL_TEMPFILENAME, (void *)&spill->directory);
+        char *slash = spill->directory ? strrchr(spill->directory, '/') : NULL;
+        if (slash)
+            slash[1] = '\0';
+    }
+    if (!spill->directory || statvfs(spill->directory, &disk))
+        return;
+    uint64_t available = (uint64_t)disk.f_bavail * disk.f_frsize;
+    spill->reserve = spill->reserve ? spill->reserve : available / 2;
+    if (available < spill->reserve)
+        executor_fail(executor, -ENOSPC,
+            "the rows exceed the memory of the query, and half of the free space in %s",
+            spill->directory);
+}
+
 void spill_add(struct executor *executor, uint64_t table, const struct stored_row *row)
 {
     sqlite3_stmt *insert = executor->spill->insert;
     struct bytes data = bytes_or_empty(row->row);
+    executor->spill->added += ID_SIZE + row->key.len + data.len;
+    if (executor->spill->added >= LOOK_BYTES)
+        check_space(executor);
     if (!executor->status && bind_key(executor, insert, 1, table, row->key) &&
         check(executor, sqlite3_bind_int64(insert, 2, (sqlite3_int64)row->number)) &&
         check(executor, sqlite3_bind_blob64(insert, 3, data.data, data.len, SQLITE_STATIC)))
