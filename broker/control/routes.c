@@ -56,10 +56,10 @@ static const struct route routes[] = {
     /* The SQL service logs statements when they end. */
     { "POST", "/v1/sql", control_sql, UNLOGGED,
         "sql text?:bool rows?:int memory?:int timeout_ms?:int files?",
-        "200 end message? columns? rows? records? skipped? reason? next? continuous?",
+        "200 end message? columns? rows? records? skipped? reason? warning? next? continuous?",
         "Execute a statement." },
     { "POST", "/v1/sql/ID", control_sql_next, UNLOGGED | EMPTY_NAME, "text?:bool rows?:int",
-        "200 columns rows records skipped next reason? continuous? end?",
+        "200 columns rows records skipped next reason? warning? continuous? end?",
         "Read the next page of a query." },
     { "DELETE", "/v1/sql/ID", control_sql_cancel, UNLOGGED | EMPTY_NAME, "", "200",
         "End a query." },

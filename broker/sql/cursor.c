@@ -54,6 +54,10 @@ static void respond_with_page(
         out_text(&body, ",\"reason\":");
         json_write_string(&body, bytes_or_empty(bytes_of(page->message.data, page->message.len)));
     }
+    if (page->warning.len) {
+        out_text(&body, ",\"warning\":");
+        json_write_string(&body, bytes_of(page->warning.data, page->warning.len));
+    }
     out_printf(&body, page->more ? ",\"next\":\"%" PRIu64 "\"" : ",\"next\":null", id);
     out_printf(&body, ",\"continuous\":%s,\"end\":%zu}", follow ? "true" : "false", call->end);
     sql_call_respond(call, 200, &body);

@@ -122,12 +122,16 @@ static void succeed(struct inserting *inserting)
 {
     const struct sql_reply *reply = &inserting->call->job->reply;
     const char *rows = inserting->rows == 1 ? "row is" : "rows are";
+    struct out text = { 0 };
+    out_printf(&text, "%" PRIu64 " %s inserted", inserting->rows, rows);
     if (reply->skipped)
-        sql_call_say(inserting->call, "%" PRIu64 " %s inserted, and %" PRIu64 " skipped: %.*s",
-            inserting->rows, rows, reply->skipped, (int)reply->message.len,
-            (const char *)reply->message.data);
-    else
-        sql_call_say(inserting->call, "%" PRIu64 " %s inserted.", inserting->rows, rows);
+        out_printf(&text, ", and %" PRIu64 " skipped: %.*s", reply->skipped,
+            (int)reply->message.len, (const char *)reply->message.data);
+    out_text(&text, reply->skipped ? "" : ".");
+    if (reply->warning.len)
+        out_printf(&text, "\n%.*s", (int)reply->warning.len, (const char *)reply->warning.data);
+    sql_call_say(inserting->call, "%.*s", (int)text.len, (const char *)text.data);
+    out_done(&text);
     mem_free(inserting);
 }
 

@@ -35,7 +35,7 @@ int request_read(
 void reply_write(const struct sql_reply *reply, struct out *out)
 {
     const struct out *const texts[] = { &reply->columns, &reply->message, &reply->declaration,
-        &reply->query, &reply->topic };
+        &reply->query, &reply->topic, &reply->warning };
     out_u8(out, (uint8_t)reply->kind);
     out_u8(out, reply->more);
     out_u8(out, reply->inferred);
@@ -54,7 +54,7 @@ void reply_write(const struct sql_reply *reply, struct out *out)
 int reply_read(struct bytes bytes, struct sql_reply *ret)
 {
     struct out *const texts[] = { &ret->columns, &ret->message, &ret->declaration, &ret->query,
-        &ret->topic };
+        &ret->topic, &ret->warning };
     struct cursor from = cursor_of(bytes);
     uint8_t kind = cursor_u8(&from);
     ret->kind = (enum sql_reply_kind)kind;

@@ -12,6 +12,7 @@ enum {
     DOUBLE_DIGITS = 17,       /* a longer number is no DOUBLE that a program has printed */
     DOUBLE_WHOLE_DIGITS = 15, /* a DOUBLE holds each whole number of this length */
     SHOWN_MAX = 40,
+    WARNINGS_LEN_MAX = 1000,
 };
 
 /* What the cells of a column have in common if they are read as numbers. */
@@ -21,14 +22,20 @@ struct numbers {
     bool beyond_double, beyond_bigint;
 };
 
+/* A cell for a message. */
+struct shown {
+    uint64_t line; /* 0: there is none */
+    char text[SHOWN_MAX];
+};
+
 struct csv_column {
     struct bytes name;
     unsigned readings; /* those that fit all cells; 0: it is a text */
     bool has_values, has_cells;
     struct numbers numbers[2]; /* for CSV_POINT and CSV_COMMA */
-    /* The first cell whose readings have different values; line 0: there is none. */
-    uint64_t ambiguous_line;
-    char ambiguous[SHOWN_MAX];
+    struct shown ambiguous;    /* the first cell whose readings have different values */
+    struct shown first_text;   /* the cell that has made it a text */
+    int64_t like_numbers;      /* cells that look like numbers, minus the others */
 };
 
 struct sql_csv {
@@ -37,6 +44,7 @@ struct sql_csv {
     struct bytes missing; /* a further text that stands for NULL, or null */
     unsigned readings;    /* those that the options allow */
     bool short_years;
+    struct shown sum; /* the first cell of the last row, if it says that the row is a sum */
     struct csv_column *columns;
     size_t column_count;
 };
@@ -158,22 +166,45 @@ static bool is_missing(const struct sql_csv *csv, struct bytes cell, bool typed)
            (typed && csv_is_missing(cell));
 }
 
+static struct shown shown_of(struct bytes cell, uint64_t line)
+{
+    struct shown shown = { .line = line };
+    size_t len = cell.len < SHOWN_MAX ? cell.len : SHOWN_MAX - 1;
+    while (len && len < cell.len && (cell.data[len] & 0xc0) == 0x80)
+        len--;
+    memcpy(shown.text, cell.data, len);
+    return shown;
+}
+
 static void add_cell(
     const struct sql_csv *csv, struct csv_column *column, struct bytes cell, uint64_t line)
 {
     column->has_cells |= cell.len > 0;
     cell = text_trim(cell);
-    if (!column->readings || is_missing(csv, cell, true))
+    if (is_missing(csv, cell, true))
         return;
     unsigned fit = csv_readings(cell, column->readings & CSV_BOOLEAN, false);
     bool differ = add_numbers(column, cell, &fit);
     differ |= !fit && add_times(csv, column, cell, &fit);
+    if (differ && !column->ambiguous.line)
+        column->ambiguous = shown_of(cell, line);
+    if (column->readings && !fit)
+        column->first_text = shown_of(cell, line);
+    column->like_numbers += fit & CSV_NUMBERS || (!fit && csv_looks_like_number(cell)) ? 1 : -1;
     column->readings = fit;
     column->has_values = true;
-    if (differ && !column->ambiguous_line) {
-        column->ambiguous_line = line;
-        memcpy(column->ambiguous, cell.data, cell.len < SHOWN_MAX ? cell.len : SHOWN_MAX - 1);
+}
+
+static bool names_sum(struct bytes cell)
+{
+    static const char *const words[] = { "total", "totals", "grand total", "sum", "summe" };
+    cell = text_trim(cell);
+    cell.len -= cell.len && cell.data[cell.len - 1] == ':';
+    for (size_t i = 0; i < ARRAY_COUNT(words); i++) {
+        if (word_equal(cell, words[i]))
+            return true;
     }
+    return false;
 }
 
 /* Let the columns that have only one reading decide those that have two. */
@@ -193,7 +224,7 @@ static void choose_readings(struct sql_csv *csv)
             common = CSV_POINT;
         column->readings = common ? common : column->readings;
         if (!(column->readings & (column->readings - 1)))
-            column->ambiguous_line = 0;
+            column->ambiguous.line = 0;
         column->readings &= -column->readings;
     }
 }
@@ -271,6 +302,8 @@ static void add_row(
     size_t count = 0, filled = 0;
     sql_scratch_reset(scratch);
     for (; csv_next_cell(&csv->layout, &cells, scratch, &cell, &quoted); count++) {
+        if (!filled && cell.len)
+            csv->sum = names_sum(cell) ? shown_of(cell, rows->row_line) : (struct shown){ 0 };
         filled += cell.len > 0;
         if (count < csv->column_count)
             add_cell(csv, &csv->columns[count], cell, rows->row_line);
@@ -327,6 +360,25 @@ const struct sql_csv *sql_csv_survey(struct arena *arena, const struct sql_from 
     return *rows->error ? NULL : csv;
 }
 
+void sql_csv_warn(const struct sql_csv *csv, const bool *used, struct bytes path, struct out *out)
+{
+    const char *name = (const char *)path.data;
+    size_t end = out->len + WARNINGS_LEN_MAX;
+    if (csv->sum.line && csv->column_count > 1)
+        out_printf(out,
+            "%s%s, line %llu: the row '%s' counts like the others; WHERE _offset < %llu leaves it "
+            "out",
+            out->len ? "\n" : "", name, (unsigned long long)csv->sum.line, csv->sum.text,
+            (unsigned long long)csv->sum.line);
+    for (size_t i = 0; i < csv->column_count && out->len < end; i++) {
+        const struct csv_column *column = &csv->columns[i];
+        if (used[i] && column->first_text.line && column->like_numbers >= 0)
+            out_printf(out, "%s%s, line %llu: the column %.*s is a VARCHAR because of '%s'",
+                out->len ? "\n" : "", name, (unsigned long long)column->first_text.line,
+                (int)column->name.len, (const char *)column->name.data, column->first_text.text);
+    }
+}
+
 /* ---- the second pass ------------------------------------------------------------------------- */
 
 void sql_csv_begin(const struct sql_csv *csv, const bool *used, struct text_rows *rows)
@@ -337,11 +389,12 @@ void sql_csv_begin(const struct sql_csv *csv, const bool *used, struct text_rows
         (void)text_rows_next(rows, &header);
     for (size_t i = 0; i < csv->column_count && !*rows->error; i++) {
         const struct csv_column *column = &csv->columns[i];
-        if (!used[i] || !column->ambiguous_line)
+        if (!used[i] || !column->ambiguous.line)
             continue;
-        rows->row_line = column->ambiguous_line;
+        rows->row_line = column->ambiguous.line;
         text_rows_fail(rows, "%s in the column %.*s is ambiguous: write %s after the path",
-            column->ambiguous, column->name.len > SHOWN_MAX ? SHOWN_MAX : (int)column->name.len,
+            column->ambiguous.text,
+            column->name.len > SHOWN_MAX ? SHOWN_MAX : (int)column->name.len,
             (const char *)column->name.data,
             column->readings & CSV_NUMBERS ? "decimal = '.' or decimal = ','"
                                            : "dates = 'dmy' or dates = 'mdy'");

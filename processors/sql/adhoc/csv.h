@@ -17,6 +17,9 @@ struct sql_csv;
  * Returns NULL after an error, which is then in `rows` or, for an option, in `error`. */
 const struct sql_csv *sql_csv_survey(struct arena *arena, const struct sql_from *from,
     struct text_rows *rows, struct out *columns, struct sql_error *error);
+/* Append a line if the last row looks like a sum, and for each used column that is a text although
+ * it looks like numbers. */
+void sql_csv_warn(const struct sql_csv *csv, const bool *used, struct bytes path, struct out *out);
 /* Move to the first row. Sets an error in `rows` if a used column is ambiguous. */
 void sql_csv_begin(const struct sql_csv *csv, const bool *used, struct text_rows *rows);
 /* Take the next row that has values. */

@@ -106,6 +106,20 @@ bool csv_number_read(struct bytes cell, uint8_t mark, struct csv_number *ret)
     return !cell.len;
 }
 
+static bool is_ornament(int c)
+{
+    return c >= 0x80 || (c && strchr("$%()+- ", c));
+}
+
+bool csv_looks_like_number(struct bytes cell)
+{
+    struct csv_number number;
+    (void)take_all(&cell, is_ornament);
+    while (cell.len && is_ornament(cell.data[cell.len - 1]))
+        cell.len--;
+    return csv_number_read(cell, '.', &number) || csv_number_read(cell, ',', &number);
+}
+
 /* ---- dates ----------------------------------------------------------------------------------- */
 
 /* A year, a month or a day. */

@@ -35,6 +35,8 @@ struct csv_number {
 
 /* Return whether a cell stands for a missing number or date, such as NA. */
 bool csv_is_missing(struct bytes cell);
+/* Return whether a cell is a number, maybe with a currency, a percent sign or brackets. */
+bool csv_looks_like_number(struct bytes cell);
 /* Read a number whose decimal mark is `mark`. One with a leading zero, such as 007, is none. */
 bool csv_number_read(struct bytes cell, uint8_t mark, struct csv_number *ret);
 /* Read a date, with a time or without, into ms since 1970. A year of two digits is accepted only if

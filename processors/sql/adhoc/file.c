@@ -99,6 +99,12 @@ const struct sql_relation *sql_file_declare(
     return file ? &file->relation : NULL;
 }
 
+void sql_file_warn(const struct sql_from *from, struct out *out)
+{
+    if (csv_of(from->relation))
+        sql_csv_warn(csv_of(from->relation), from->used, from->relation->topic, out);
+}
+
 int sql_file_open(const struct sql_from *from, struct text_rows *rows)
 {
     int r = text_rows_open(rows, (const char *)from->relation->topic.data);

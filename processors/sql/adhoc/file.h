@@ -15,6 +15,8 @@
  * NULL, with an error that names the file, the line and the cause. */
 const struct sql_relation *sql_file_declare(
     const void *context, struct arena *arena, const struct sql_from *from, struct sql_error *error);
+/* Append a line for each doubt about how the file of a bound relation is read. */
+void sql_file_warn(const struct sql_from *from, struct out *out);
 /* Open the file of a bound relation at its first row. Returns 0 or -errno. */
 int sql_file_open(const struct sql_from *from, struct text_rows *rows) MUST_CHECK;
 /* Read the next row into `reader`; its offset is the line where it begins. Returns 1, or -EBADMSG

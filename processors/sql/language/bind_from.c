@@ -208,7 +208,9 @@ static void bind_file(struct sql_binder *binder, struct sql_from *from)
     if (from->window.kind)
         bind_fail(binder, from->window.place, "a file can't have windows");
     else if (!names->file)
-        bind_fail(binder, from->place, "files can't be read here");
+        bind_fail(binder, from->place,
+            "only a SELECT that ends can read a file; INSERT INTO name SELECT loads one into a "
+            "declared stream");
     else
         from->relation = names->file(names->file_context, binder->arena, from, &error);
     if (*error.text)

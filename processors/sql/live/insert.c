@@ -201,6 +201,23 @@ bool sql_insert_values(struct sql_script *script, const struct sql_statement *st
 
 /* ---- the rows of a SELECT -------------------------------------------------------------------- */
 
+/* Refuse a result whose columns have the names of the target's in another order. */
+static bool check_order(const struct inserting *inserting, const struct sql_query *query)
+{
+    const struct sql_column *columns = inserting->relation->columns;
+    for (size_t i = 0; i < query->column_count; i++) {
+        struct bytes name = query->columns[i].name, to = columns[inserting->targets[i]].name;
+        for (size_t j = 0; j < query->column_count && !word_same(name, to); j++) {
+            if (word_same(name, columns[inserting->targets[j]].name))
+                sql_fail(inserting->error, query->place.at, query->place.end,
+                    "the column %.*s would go into %.*s, because columns go by their position: "
+                    "select them in that order, or write INSERT INTO name (columns)",
+                    (int)name.len, (const char *)name.data, (int)to.len, (const char *)to.data);
+        }
+    }
+    return !*inserting->error->text;
+}
+
 struct sql_inserter *sql_inserter_open(struct sql_script *script,
     const struct sql_statement *statement, int64_t now_ms, struct sql_error *error)
 {
@@ -219,6 +236,8 @@ struct sql_inserter *sql_inserter_open(struct sql_script *script,
                 "column %zu of the result can't be converted to the type of %.*s", i + 1,
                 (int)to->name.len, (const char *)to->name.data);
     }
+    if (valid && !statement->into_count)
+        valid = check_order(inserting, query);
     if (valid)
         return inserter;
     sql_inserter_close(inserter);

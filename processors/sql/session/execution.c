@@ -77,14 +77,14 @@ void sql_execution_select(struct sql_execution *execution, const struct sql_cata
 
 struct file_context {
     const struct sql_source *source;
-    bool *named;
+    struct sql_execution *execution;
 };
 
 static const struct sql_relation *declare_file(
     const void *context, struct arena *arena, const struct sql_from *from, struct sql_error *error)
 {
     const struct file_context *files = context;
-    *files->named = true;
+    *SQL_APPEND(arena, files->execution->files, files->execution->file_count) = from;
     return sql_file_declare(files->source, arena, from, error);
 }
 
@@ -96,7 +96,7 @@ static bool bind_select(struct sql_execution *execution, const struct sql_source
     if (*error->text || !read_script(execution, bytes_in(&execution->declaration), error))
         return false;
     struct sql_names names = sql_script_names(script);
-    const struct file_context files = { source, &execution->names_files };
+    const struct file_context files = { source, execution };
     names.file = source ? declare_file : NULL;
     names.file_context = &files;
     return sql_bind(&script->arena, execution->query, &names, &script->prepared, error) == 0;
@@ -107,6 +107,8 @@ bool sql_execution_bind(struct sql_execution *execution, struct sql_run *run)
     if (bind_select(execution, run->source)) {
         run->query = execution->query;
         run->arena = &execution->script.arena;
+        for (size_t i = 0; i < execution->file_count; i++)
+            sql_file_warn(execution->files[i], &execution->warning);
     }
     return check_error(execution);
 }
@@ -377,6 +379,7 @@ void sql_execution_close(struct sql_execution *execution)
     out_done(&execution->properties);
     out_done(&execution->rows);
     out_done(&execution->message);
+    out_done(&execution->warning);
     mem_free(execution->copy);
     mem_free(execution);
 }

@@ -45,7 +45,9 @@ struct sql_execution {
     bool inferred;          /* the columns of `declaration` were found in records */
     const char *columns;    /* as page.h writes them; or NULL */
     struct out rows, message;
-    bool names_files;         /* sql_execution_bind has met csv() or the like */
+    const struct sql_from **files; /* csv() and the like, which sql_execution_bind has met */
+    size_t file_count;
+    struct out warning;       /* what a user should know about how these files are read */
     struct sql_script script; /* declares what a SELECT reads or a statement writes */
 
     /* ---- private ---- */

@@ -28,6 +28,7 @@ void sql_reply_done(struct sql_reply *reply)
     out_done(&reply->declaration);
     out_done(&reply->query);
     out_done(&reply->topic);
+    out_done(&reply->warning);
     *reply = (struct sql_reply){ 0 };
 }
 
@@ -67,6 +68,9 @@ void sql_session_run(struct sql_session *session)
     reply->skipped = atomic_load(&run->misfits);
     if (reply->skipped)
         out_text(&reply->message, run->misfit);
+    const struct out *warning = &(session->select ? session->select : session->execution)->warning;
+    if (warning->len)
+        out_bytes(&reply->warning, warning->data, warning->len);
 }
 
 static bool add_row(void *context, const struct sql_value *values)

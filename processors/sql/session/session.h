@@ -49,6 +49,7 @@ struct sql_reply {
     uint64_t row_count;
     uint64_t records, skipped; /* as in struct sql_run; `message` says why the first was skipped */
     struct out columns, rows, message, declaration, query, topic;
+    struct out warning; /* as in struct sql_execution */
 };
 /* Empty a reply, but keep its memory. */
 void sql_reply_clear(struct sql_reply *reply);

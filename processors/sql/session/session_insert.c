@@ -115,7 +115,7 @@ bool sql_session_insert_select(struct sql_session *session, struct bytes text)
     sql_each_name(select->statement->query, note_name, &reads_topics);
     sql_execution_select(select, session->catalog);
     bool bound = sql_execution_bind(select, &session->run);
-    if (reads_topics && !select->names_files)
+    if (reads_topics && !select->file_count)
         return false;
     if (bound && execution->statement->property_count)
         sql_fail(&select->error, execution->statement->properties[0].place.at,

@@ -11,6 +11,7 @@ import tempfile
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 import harness
+import mounts
 import processors
 
 RUNNING_MAX = 8
@@ -176,6 +177,30 @@ def test_worker_has_temporary_files_and_reads_new_files() -> None:
         assert os.listdir(temporary) == []
         status, answer = ask(broker, f"SELECT * FROM csv('{broker.directory}/n.csv')")
         assert status == 400 and "may not read files" in answer["error"], answer
+
+
+def test_temporary_file_leaves_room_on_its_disk() -> None:
+    with mounts.mounted("tmpfs", 24) as disk, harness.Broker(env={"TMPDIR": str(disk)}) as broker:
+        status, answer = ask(broker, "WITH RECURSIVE t(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM t WHERE n < 99999)"
+                             " SELECT REPEAT('x', 1000), n FROM t ORDER BY n DESC", memory=1 << 20)
+        assert status >= 400 and f"half of the free space in {disk}" in answer["error"], answer
+
+
+def test_doubts_about_a_file_are_shown() -> None:
+    with harness.Broker() as broker:
+        file = broker.directory / "n.csv"
+        file.write_text("id,n,price,note\n1,9,$1,a\n2,#DIV/0!,$2,b\n3,120,$3,5\nTotal,129,$6,\n")
+        for where in ("--socket", str(broker.socket)), ("-b", broker.bootstrap):
+            done = harness.millrace("sql", *where, f"SELECT MAX(n), MAX(price), MAX(note) FROM csv('{file}')")
+            assert done.stderr.decode().splitlines() == [
+                f"{file}, line 5: the row 'Total' counts like the others; WHERE _offset < 5 leaves it out",
+                f"{file}, line 3: the column n is a VARCHAR because of '#DIV/0!'",
+                f"{file}, line 2: the column price is a VARCHAR because of '$1'"], done
+        do(broker, "CREATE STREAM t (note VARCHAR, n VARCHAR)")
+        status, answer = ask(broker, "INSERT INTO t SELECT n, note FROM csv('n.csv')", files=str(broker.directory))
+        assert status == 400 and "the column n would go into note" in answer["error"], answer
+        answer = do(broker, "INSERT INTO t (n, note) SELECT n, note FROM csv('n.csv')", files=str(broker.directory))
+        assert answer["message"].startswith("4 rows are inserted.\n") and "#DIV/0!" in answer["message"], answer
 
 
 def test_rows_of_a_file_are_inserted_once() -> None:

@@ -16,7 +16,7 @@ struct broker_backend {
 
 /* The members of a response. */
 struct page {
-    struct bytes columns, rows, next, message, reason, skipped, end, continuous;
+    struct bytes columns, rows, next, message, reason, skipped, warning, end, continuous;
 };
 
 static void read_page(const struct out *response, struct page *ret)
@@ -26,7 +26,7 @@ static void read_page(const struct out *response, struct page *ret)
         struct bytes *value;
     } members[] = { { "columns", &ret->columns }, { "rows", &ret->rows }, { "next", &ret->next },
         { "message", &ret->message }, { "reason", &ret->reason }, { "skipped", &ret->skipped },
-        { "end", &ret->end }, { "continuous", &ret->continuous } };
+        { "warning", &ret->warning }, { "end", &ret->end }, { "continuous", &ret->continuous } };
     struct json_iter iter;
     struct json_string name;
     struct bytes value;
@@ -58,9 +58,13 @@ static char *text_of(struct bytes value)
     return text;
 }
 
-static void report_skipped(const struct broker_backend *broker, const struct page *page)
+static void report_doubts(const struct broker_backend *broker, const struct page *page)
 {
     uint64_t skipped = number_of(page->skipped);
+    char *warning = text_of(page->warning);
+    if (*warning)
+        sql_complain(&broker->backend, "%s", warning);
+    mem_free(warning);
     if (!skipped)
         return;
     char *reason = text_of(page->reason);
@@ -125,7 +129,7 @@ static int print_pages(
             return code;
     }
     sql_print_flush(printer);
-    report_skipped(broker, &page);
+    report_doubts(broker, &page);
     return EXIT_DONE;
 }
 

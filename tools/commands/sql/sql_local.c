@@ -163,6 +163,9 @@ static int run_select(
         sql_print_flush(printer);
     else if (selecting.status != -ECANCELED && *selecting.run.error)
         sql_complain(&local->backend, "%s", selecting.run.error);
+    if (selecting.status == 0 && execution->warning.len)
+        sql_complain(&local->backend, "%.*s", (int)execution->warning.len,
+            (const char *)execution->warning.data);
     if (selecting.status == 0 && misfits)
         sql_complain_skipped(&local->backend, misfits, selecting.run.misfit);
     sql_run_done(&selecting.run);

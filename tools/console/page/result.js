@@ -126,6 +126,7 @@ export class Result {
         const rows = page.rows.map((cells) => ({ id: this.changes++, cells }));
         this.next = page.next;
         this.skipped = page.skipped ? `, ${plural(page.skipped, 'record')} left out: ${page.reason}` : '';
+        this.skipped += page.warning ? `; ${page.warning}` : '';
         if (this.keys.length) {
             rows.forEach((row) => this.replace(row));
             this.rows = [...this.byKey.values()];
