@@ -322,7 +322,8 @@ static int write_record(struct sql_encoder *encoder, const struct sql_value *val
     write_members(encoder, values, bare, &encoder->json);
     struct bytes json = bytes_of(encoder->json.data, encoder->json.len);
     CHECK(avro || message); /* see sql_encoder_open */
-    int status = avro ? avro_from_json(avro, json, out, error, error_size)
+    int status = avro ? (relation->dialect_7 ? avro_from_json : avro_from_json_in_units)(
+                            avro, json, out, error, error_size)
                       : protobuf_from_json(message, json, out, error, error_size);
     if (status)
         out->len = from;

@@ -54,6 +54,9 @@ struct bytes avro_missing(
  * message in `error` that names the field. After an error `data` has its old length. */
 int avro_from_json(const struct avro_schema *schema, struct bytes json, struct out *data,
     char *error, size_t error_size) MUST_CHECK;
+/* Like avro_from_json, but a number for a date or a timestamp is in the unit of its type. */
+int avro_from_json_in_units(const struct avro_schema *schema, struct bytes json, struct out *data,
+    char *error, size_t error_size) MUST_CHECK;
 
 /* Append the fields as SQL columns: "id" BIGINT, "tags" ARRAY<VARCHAR>. Recursive types and unions
  * of different types become VARCHAR columns that hold JSON. Appends nothing if the schema is not a

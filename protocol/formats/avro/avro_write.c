@@ -21,6 +21,7 @@ struct avro_writer {
     struct output data;
     struct record_error error;
     int depth;
+    bool in_units;   /* see avro_from_json_in_units */
     bool is_default; /* the value is a default in a schema: see avro_encode_default */
 };
 
@@ -82,7 +83,8 @@ static int read_time(
 static int write_integer(
     struct avro_writer *writer, const struct avro_type *type, const struct json_value *value)
 {
-    enum avro_logical logical = writer->is_default ? AVRO_PLAIN : type->logical;
+    bool plain = writer->is_default || (writer->in_units && value->kind == JSON_IS_NUMBER);
+    enum avro_logical logical = plain ? AVRO_PLAIN : type->logical;
     int64_t number = 0;
     int status = 0;
     if (logical == AVRO_DATE) {
@@ -486,10 +488,12 @@ static int write_value(
     return -EINVAL;
 }
 
-int avro_from_json(const struct avro_schema *schema, struct bytes json, struct out *data,
-    char *error, size_t error_size)
+static int write_whole(const struct avro_schema *schema, struct bytes json, bool in_units,
+    struct out *data, char *error, size_t error_size)
 {
-    struct avro_writer writer = { .data = output_to(data), .error = { error, error_size, NULL } };
+    struct avro_writer writer = {
+        .data = output_to(data), .error = { error, error_size, NULL }, .in_units = in_units
+    };
     struct json_values values;
     size_t len = data->len;
     int status = json_values_read(json, &values);
@@ -502,6 +506,18 @@ int avro_from_json(const struct avro_schema *schema, struct bytes json, struct o
     if (status)
         data->len = len;
     return status;
+}
+
+int avro_from_json(const struct avro_schema *schema, struct bytes json, struct out *data,
+    char *error, size_t error_size)
+{
+    return write_whole(schema, json, false, data, error, error_size);
+}
+
+int avro_from_json_in_units(const struct avro_schema *schema, struct bytes json, struct out *data,
+    char *error, size_t error_size)
+{
+    return write_whole(schema, json, true, data, error, error_size);
 }
 
 int avro_encode_default(

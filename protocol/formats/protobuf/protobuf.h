@@ -54,6 +54,7 @@ const struct protobuf_message *protobuf_message_by_name(
 /*
  * Return the message type at a path of indexes, or NULL if there is none. The first index selects a
  * top-level message of the file. Each further index selects a message nested in the previous one.
+ * Some serializers also count the entry types of maps; this is tried if there is no such message.
  */
 const struct protobuf_message *protobuf_message_by_indexes(
     const struct protobuf_schema *schema, const int32_t *indexes, size_t count);

@@ -23,7 +23,7 @@ struct block {
     struct protobuf_field **next_field;
     struct protobuf_message *
         *next_message; /* NULL in an imported file, whose messages are not listed */
-    int32_t messages;
+    int32_t messages, maps;
 };
 
 static int parse_file(
@@ -263,6 +263,7 @@ static int parse_map(struct protobuf_parser *parser, struct block *block)
     field->kind = PROTOBUF_MESSAGE;
     field->message = entry;
     field->repeated = field->is_map = true;
+    block->maps++;
     return parse_field_rest(parser, block, field);
 }
 
@@ -386,6 +387,7 @@ static int parse_message(struct protobuf_parser *parser, struct block *outer)
     message->builtin = parser->builtin;
     message->parent = outer->message;
     message->index = outer->messages++;
+    message->maps_before = outer->maps;
     if (outer->next_message) {
         *outer->next_message = message;
         outer->next_message = &message->next;
@@ -567,19 +569,26 @@ const struct protobuf_message *protobuf_message_by_name(
     return NULL;
 }
 
-const struct protobuf_message *protobuf_message_by_indexes(
-    const struct protobuf_schema *schema, const int32_t *indexes, size_t count)
+static const struct protobuf_message *find_by_indexes(
+    const struct protobuf_schema *schema, const int32_t *indexes, size_t count, bool with_maps)
 {
     const struct protobuf_message *message = NULL;
     for (size_t i = 0; i < count; i++) {
         const struct protobuf_message *found = i ? message->inner : schema->messages;
-        while (found && found->index != indexes[i])
+        while (found && found->index + (with_maps ? found->maps_before : 0) != indexes[i])
             found = found->next;
         if (!found)
             return NULL;
         message = found;
     }
     return message;
+}
+
+const struct protobuf_message *protobuf_message_by_indexes(
+    const struct protobuf_schema *schema, const int32_t *indexes, size_t count)
+{
+    const struct protobuf_message *message = find_by_indexes(schema, indexes, count, false);
+    return message ? message : find_by_indexes(schema, indexes, count, true);
 }
 
 struct bytes protobuf_message_name(const struct protobuf_message *message)

@@ -82,9 +82,10 @@ struct protobuf_message {
     struct protobuf_message *parent;   /* NULL for a top-level message */
     struct protobuf_message *inner;    /* nested messages, linked by `next` */
     struct protobuf_message *next;
-    int32_t index;  /* position among the messages of its parent */
-    bool builtin;   /* defined in a built-in file */
-    bool map_entry; /* it has this option */
+    int32_t index;       /* position among the messages of its parent */
+    int32_t maps_before; /* map fields of its parent that precede it */
+    bool builtin;        /* defined in a built-in file */
+    bool map_entry;      /* it has this option */
 };
 
 /* The name of a message or an enum. */

@@ -278,6 +278,11 @@ TEST(format_types, writes_keys_and_values)
         { "CREATE STREAM t (id BIGINT KEY, v VARCHAR); CREATE STREAM out WITH "
           "(key_format='PROTOBUF_NOSR') AS SELECT * FROM t",
             "CAU=|eyJpZCI6NSwidiI6ImEifQ==\n" },
+        { "CREATE STREAM t (id BIGINT KEY); CREATE STREAM out WITH (format='avro', "
+          "wrap_single_value=false, "
+          "schema='{\"type\":\"long\",\"logicalType\":\"timestamp-micros\"}') AS SELECT id + 0 AS "
+          "us FROM t",
+            "NQ==|Cg==\n" },
         { "CREATE STREAM t (id BIGINT KEY, v VARCHAR); CREATE STREAM out WITH (key_format='NONE') "
           "AS SELECT * FROM t",
             "NULL|eyJpZCI6NSwidiI6ImEifQ==\n" },

@@ -649,3 +649,13 @@ TEST(protobuf, has_the_files_that_serializers_do_not_register)
                 "optional google.protobuf.FieldDescriptorProto.Type kind = 2; }",
         "0801", "{\"n\":1,\"kind\":null}");
 }
+
+/* confluent-kafka for Python writes the indexes 0, 1 for this message. */
+TEST(protobuf, finds_a_message_whose_index_counts_map_entries)
+{
+    static const int32_t indexes[] = { 0, 1 };
+    struct protobuf_schema *schema = parse("message M { map<string, int32> m = 1; message In {} }");
+    cr_assert_eq(
+        protobuf_message_by_indexes(schema, indexes, 2), protobuf_message_by_name(schema, "M.In"));
+    protobuf_schema_free(schema);
+}
