@@ -16,14 +16,21 @@
 
 /* ---- instances ------------------------------------------------------------------------------- */
 
-/* Warn that `retention` has no effect in a file of queries. The broker applies it only when it
+/* Warn of properties that have no effect in a file of queries. The broker applies them only when it
  * executes a statement. A processor can't declare a retention for its output. */
-static void warn_of_retention(mr_task *t, const struct sql_statement *statement)
+static void warn_of_properties(mr_task *t, const struct sql_statement *statement)
 {
     if (sql_property(statement, "retention").data && !t->h->conf_str(t, SQL_MODULE_KEY).n)
         t->h->log(t, MR_LOG_WARNING,
             "the property retention has no effect in a processor's file; run the statement with "
             "`millrace sql`, or set retention.ms and cleanup.policy of the topic");
+    bool has_settings = sql_property(statement, "start").data ||
+                        sql_property(statement, "idle").data ||
+                        sql_property(statement, "memory").data;
+    if (has_settings && !t->h->conf_str(t, SQL_MODULE_KEY).n)
+        t->h->log(t, MR_LOG_WARNING,
+            "the properties start, idle and memory have no effect in a processor's file; give "
+            "them as settings of the processor");
 }
 
 /* Return whether nested values must keep the text that they have in the records. In dialect 7, this
@@ -40,7 +47,7 @@ static bool keeps_nested_text(const struct live_query *query)
 int live_create(mr_task *t)
 {
     const struct live_query *query = t->self;
-    warn_of_retention(t, query->plan.statement);
+    warn_of_properties(t, query->plan.statement);
     const struct live_plan *plan = &query->plan;
     struct live_task *task = mem_zalloc(1, sizeof(*task));
     task->query = query;

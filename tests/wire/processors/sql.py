@@ -124,9 +124,10 @@ def test_properties_without_effect_are_named() -> None:
     assert "retention has no effect" not in broker.log_text()
     script = broker.directory / "short.sql"
     script.write_text(f"CREATE STREAM source (id BIGINT) WITH (topic = '{topic}');"
-                      "CREATE STREAM short WITH (retention = '1 hour') AS SELECT id FROM source;")
+                      "CREATE STREAM short WITH (retention = '1 hour', idle = 1) AS SELECT id FROM source;")
     harness.millrace("process", "load", script, broker=broker)
     harness.wait_until(lambda: "the property retention has no effect" in broker.log_text(), what="the warning")
+    harness.wait_until(lambda: "idle and memory have no effect" in broker.log_text(), what="the second warning")
     harness.millrace("process", "unload", "short", "--forget", broker=broker)
 
 

@@ -164,8 +164,9 @@ def test_a_registry_behind_a_proxy_or_with_a_private_authority() -> None:
         tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         tls.load_cert_chain(place / "broker.pem")
         unused.bind(("127.0.0.1", 0))
-        with harness.Broker(env={"http_proxy": f"http://127.0.0.1:{proxy.port}", "no_proxy": "", "NO_PROXY": "",
-                                 "https_proxy": "", "HTTPS_PROXY": ""}) as broker, schema_registry.Registry(tls) as private:
+        env = {"http_proxy": f"http://127.0.0.1:{proxy.port}", "no_proxy": "", "NO_PROXY": "", "https_proxy": "",
+               "HTTPS_PROXY": ""}
+        with harness.Broker(env=env) as broker, schema_registry.Registry(tls) as private:
             proxy.add("t-value", CUSTOMER)
             private.add("u-value", CUSTOMER)
             url = f"http://127.0.0.1:{unused.getsockname()[1]}"
