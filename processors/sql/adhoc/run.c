@@ -84,9 +84,9 @@ static void begin_again(struct sql_run *run)
 
 static int begin(struct sql_run *run)
 {
-    bool scans = run->engine != ENGINE_SQLITE && sql_scan_fits(run->query);
+    bool scans = run->engine != ENGINE_OPERATORS && sql_scan_fits(run->query);
     if (run->engine == ENGINE_SCAN && !scans)
-        return sql_run_fails(run, -ENOTSUP, "only SQLite can run this query");
+        return sql_run_fails(run, -ENOTSUP, "scan.c can't run this query");
     int r = scans ? sql_scan_open(run) : -E2BIG;
     if (r != -E2BIG)
         return r;

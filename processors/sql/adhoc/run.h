@@ -21,8 +21,8 @@ enum { SQL_THREADS_MAX = 16 };
 
 enum sql_engine {
     ENGINE_ANY,
-    ENGINE_SCAN,   /* use only scan.c, and refuse other queries; for tests */
-    ENGINE_SQLITE, /* use the operators for all queries; for tests */
+    ENGINE_SCAN,      /* use only scan.c, and refuse other queries; for tests */
+    ENGINE_OPERATORS, /* use the operators for all queries; for tests */
 };
 
 struct sql_run {

@@ -19,7 +19,7 @@
 bool sql_scan_fits(const struct sql_query *query)
 {
     const struct sql_from *first = query->from;
-    if (query->needs_sqlite || query->other || query->with || query->distinct || !first ||
+    if (query->needs_operators || query->other || query->with || query->distinct || !first ||
         !first->relation || first->window.kind == WINDOW_SESSION)
         return false;
     for (const struct sql_from *from = first->next; from; from = from->next) {

@@ -189,7 +189,7 @@ static void bind_window_function(struct sql_binder *binder, struct sql_expr *exp
 void bind_over(struct sql_binder *binder, struct sql_expr *expr)
 {
     struct sql_over *over = expr->over;
-    binder->query->needs_sqlite = true;
+    binder->query->needs_operators = true;
     expr->run = NULL;
     inherit(binder, over, expr->place);
     for (size_t i = 0; i < over->partition_count; i++)

@@ -62,7 +62,7 @@ static void bind_operand(struct sql_binder *binder, struct sql_query *first, str
     one->parent = first->parent;
     bind_select(binder, one, false);
     first->correlated |= one->correlated;
-    first->needs_sqlite = true;
+    first->needs_operators = true;
     if (one->column_count != first->column_count)
         bind_fail(binder, one->place, "this query has %zu columns, but the one before it has %zu",
             one->column_count, first->column_count);
@@ -195,7 +195,7 @@ static void close_with(
         } else if (named->uses) {
             named->with->next = query->with;
             query->with = named->with;
-            query->needs_sqlite = true;
+            query->needs_operators = true;
         }
     }
 }

@@ -154,7 +154,7 @@ static void bind_values(struct sql_binder *binder, struct sql_query *query)
         *SQL_APPEND(binder->arena, query->columns, query->column_count) =
             (struct sql_column){ .name = numbered_name(binder, i), .type = common.type };
     }
-    query->needs_sqlite = true;
+    query->needs_operators = true;
 }
 
 /* ---- ORDER BY -------------------------------------------------------------------------------- */

@@ -84,7 +84,7 @@ struct sql_query *bind_qualify(struct sql_binder *binder, struct sql_query *quer
         .aggregate_count = whole.aggregate_count,
         .outputs = whole.outputs,
         .correlated = whole.correlated,
-        .needs_sqlite = whole.needs_sqlite };
+        .needs_operators = whole.needs_operators };
     query->item_count = query->column_count = query->group_count = query->set_count =
         query->aggregate_count = 0;
     query->having = query->having_output = query->qualify = NULL;
@@ -151,7 +151,7 @@ void bind_subquery(struct sql_binder *binder, struct sql_expr *expr)
     bind_query(binder, expr->query, binder->query);
     binder->repeats--;
     binder->scope->subquery = NULL;
-    binder->query->needs_sqlite = true;
+    binder->query->needs_operators = true;
     if (*binder->error->text)
         return;
     if (expr->kind != EXPR_EXISTS && expr->query->column_count != 1)

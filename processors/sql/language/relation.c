@@ -151,7 +151,7 @@ static void type_computed(
         const struct sql_query *query = sql_select_column(arena, relation, i, &prepared, error);
         if (!*error->text)
             relation->columns[i].type = query->columns[0].type;
-        if (query->needs_sqlite || query->grouped)
+        if (query->needs_operators || query->grouped)
             sql_fail(error, definitions[i].place.at, definitions[i].place.end,
                 "a column can't be computed from aggregates or queries");
         sql_release(&prepared);

@@ -136,7 +136,7 @@ struct sql_expr {
     struct sql_from *from; /* the relation of a column */
     uint32_t column;       /* index in from->columns; see also bind_group.c */
     uint8_t aggregate;     /* enum sql_aggregate_kind */
-    /* Computes the value. NULL if only SQLite can compute it. */
+    /* Computes the value. NULL for a subquery, a window function and an aggregate. */
     struct sql_value (*run)(const struct sql_expr *expr, struct sql_frame *frame);
     void *data; /* what `run` has prepared, such as a compiled regular expression */
 };
@@ -210,7 +210,7 @@ struct sql_from {
     /* For FROM_NAME: the named relation. NULL if the name is that of a WITH query, `query`. A view,
      * and a WITH query that is read only here, become FROM_QUERY. */
     const struct sql_relation *relation;
-    uint32_t index;         /* unique among the statement's relations: see sqlite_text.c */
+    uint32_t index;         /* unique among the statement's relations: see sql_frame.rows */
     bool by_fields;         /* UNNEST: the query names the fields of the element, not the element */
     bool *used;             /* which columns the query needs */
     uint32_t window_column; /* index of window_start, if there is a window */
@@ -296,9 +296,9 @@ struct sql_query {
     /* Of a query in an expression: what it reads from the query that has this expression. */
     struct sql_expr **outer_values;
     size_t outer_value_count;
-    bool has_times;    /* sql_bind_times has seen it */
-    bool correlated;   /* it uses columns of `parent` */
-    bool needs_sqlite; /* it has subqueries, window functions or the like */
+    bool has_times;       /* sql_bind_times has seen it */
+    bool correlated;      /* it uses columns of `parent` */
+    bool needs_operators; /* it has subqueries, window functions or the like */
 };
 
 /* ---- statements ------------------------------------------------------------------------------ */

@@ -28,7 +28,7 @@ static bool refuse(struct planner *planner, struct sql_place place, const char *
     return false;
 }
 
-/* Return the first part of an expression that only SQLite can compute, or NULL. */
+/* Return the first part of an expression that only an ad-hoc query can compute, or NULL. */
 static const struct sql_expr *find_foreign(const struct sql_expr *expr)
 {
     const struct sql_expr *found = expr->run && !expr->over && !expr->query ? NULL : expr;

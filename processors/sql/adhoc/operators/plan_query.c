@@ -35,7 +35,7 @@ static const struct sql_from *records_below(struct planner *planner, const struc
             return query->from;
         query = query->from->query;
         if (!query || query->grouped || query->distinct || query->order_count || query->other ||
-            query->needs_sqlite || plan_note(planner, query)->readers > 1)
+            query->needs_operators || plan_note(planner, query)->readers > 1)
             break;
     }
     return NULL;

@@ -33,7 +33,9 @@ static struct sql_aggregates aggregates_of(struct executor *executor, struct sql
     struct sql_expr *copy = executor_alloc(executor, 1, sizeof(*copy));
     *copy = call;
     const struct sql_query query = { .aggregates = &copy, .aggregate_count = 1 };
-    return sql_aggregates_of(&executor->arena, &query);
+    struct sql_aggregates aggregates = sql_aggregates_of(&executor->arena, &query);
+    CHECK(aggregates.items);
+    return aggregates;
 }
 
 static void accumulate(const struct sql_aggregates *aggregates, struct sql_frame *frame,

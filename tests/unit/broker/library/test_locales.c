@@ -76,7 +76,7 @@ static void check_sql(millrace_broker *broker)
     expect_sql(broker, "SELECT upper('i'), lower('I'), upper('\\u00e4i')",
         "[[\"I\",\"i\",\"\xc3\x84I\"]]");
     expect_sql(broker, "SELECT a.v + 0.125 FROM prices a JOIN doubled b ON a.v < b.w ORDER BY 1",
-        "[[2.875]]"); /* SQLite runs this */
+        "[[2.875]]"); /* the operators run this */
     expect_sql(broker, "SELECT sqrt(-1.5)", "sqrt(-1.5) is not a number");
 }
 

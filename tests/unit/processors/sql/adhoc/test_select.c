@@ -44,7 +44,7 @@ struct example {
     const char *query, *rows;
 };
 
-/* Run each query by SQLite and, if it can, by the scan. */
+/* Run each query by the operators and, if it can, by the scan. */
 static void check_examples(const struct example *examples, size_t count)
 {
     struct sql_topics topics;
@@ -52,12 +52,13 @@ static void check_examples(const struct example *examples, size_t count)
     for (size_t i = 0; i < count; i++) {
         char *script = mem_printf("%s%s", declarations, examples[i].query);
         char *scanned = sql_test_select(&topics, script, ENGINE_SCAN, 0);
-        char *sqlite = sql_test_select(&topics, script, ENGINE_SQLITE, 0);
-        cr_expect_str_eq(sqlite, examples[i].rows, "%s\nSQLite: %s", examples[i].query, sqlite);
-        if (strcmp(scanned, "error: only SQLite can run this query") != 0)
+        char *planned = sql_test_select(&topics, script, ENGINE_OPERATORS, 0);
+        cr_expect_str_eq(
+            planned, examples[i].rows, "%s\noperators: %s", examples[i].query, planned);
+        if (strcmp(scanned, "error: scan.c can't run this query") != 0)
             cr_expect_str_eq(scanned, examples[i].rows, "%s\nscan: %s", examples[i].query, scanned);
         mem_free(scanned);
-        mem_free(sqlite);
+        mem_free(planned);
         mem_free(script);
     }
     sql_topics_done(&topics);
@@ -245,7 +246,7 @@ TEST(select, takes_long_conditions)
     for (int i = 1; i < TERMS; i++)
         out_printf(&script, " OR a = %d", i);
     *out_add(&script, 1) = '\0';
-    for (int engine = ENGINE_SCAN; engine <= ENGINE_SQLITE; engine++) {
+    for (int engine = ENGINE_SCAN; engine <= ENGINE_OPERATORS; engine++) {
         char *rows =
             sql_test_select(&topics, (const char *)script.data, (enum sql_engine)engine, 0);
         cr_expect_str_eq(rows, "599\n", "%s", rows);
@@ -342,7 +343,7 @@ TEST(select, frees_the_memory_of_each_row)
     sql_topics_done(&topics);
 }
 
-/* What needs more memory than a query may have is computed by SQLite, in files. */
+/* What needs more memory than a query may have is computed by the operators, with a file. */
 TEST(select, needs_little_memory)
 {
     static const struct example examples[] = {

@@ -50,7 +50,7 @@ static void check_examples(const struct example *examples, size_t count)
         cr_assert_eq(ftruncate(fd, 0), 0);
         cr_assert_eq(pwrite(fd, examples[i].text, len, 0), (ssize_t)len);
         check_rows(&topics, &examples[i], path, ENGINE_SCAN);
-        check_rows(&topics, &examples[i], path, ENGINE_SQLITE);
+        check_rows(&topics, &examples[i], path, ENGINE_OPERATORS);
     }
     (void)close(fd);
     (void)unlink(path);

@@ -1,5 +1,5 @@
 /*
- * Runs random SELECT statements over random records by both engines: the own one and SQLite. Both
+ * Runs random SELECT statements over random records by both engines: scan.c and the operators. Both
  * must give the same rows, skip the same number of records, and refuse the same statements. For the
  * arguments see seeds.h; a seed makes the records of one topic.
  */
@@ -16,7 +16,7 @@
 enum {
     RECORDS_MAX = 30,
     PARTITIONS = 3,
-    LITTLE_MEMORY = 50000, /* not enough for groups of the own engine, so SQLite takes over */
+    LITTLE_MEMORY = 50000, /* not enough for groups of scan.c, so the operators take over */
 };
 
 struct totals {
@@ -37,8 +37,8 @@ static void add_records(struct random *random, struct sql_topics *topics)
 }
 
 /* Remove the reason for which records were skipped: it is that of any of them. Their number, too,
- * if the engines can count differently: SQLite need not read records that can't have a row, and
- * checks a record once for all elements of an array. */
+ * if the engines can count differently: the operators check a record once for all elements of an
+ * array. */
 static void cut_reason(char *result, bool counts)
 {
     char *skipped = strstr(result, "skipped ");
@@ -48,9 +48,9 @@ static void cut_reason(char *result, bool counts)
         memcpy(strchr(skipped, ':'), "\n", 2);
 }
 
-/* Return the result of SQLite, or that of both engines: a subquery with groups runs on the own
- * engine, and SQLite reads its result. */
-static char *select_by_sqlite(const struct sql_topics *topics, struct random *random,
+/* Return the result of the operators, or that of both engines: a subquery with groups runs in
+ * scan.c, and the operators read its result. */
+static char *select_by_operators(const struct sql_topics *topics, struct random *random,
     const struct out *statement, bool *ordered)
 {
     bool subquery = random_chance(random, 1, 4), little = random_chance(random, 1, 4);
@@ -60,7 +60,7 @@ static char *select_by_sqlite(const struct sql_topics *topics, struct random *ra
     *out_add(&text, 1) = '\0';
     *ordered &= !subquery;
     char *result = sql_test_select(topics, (const char *)text.data,
-        subquery || little ? ENGINE_ANY : ENGINE_SQLITE, little ? LITTLE_MEMORY : 0);
+        subquery || little ? ENGINE_ANY : ENGINE_OPERATORS, little ? LITTLE_MEMORY : 0);
     out_done(&text);
     return result;
 }
@@ -75,25 +75,25 @@ static void check_query(
     out_printf(&text, "%s%s", select_declaration, query);
     *out_add(&text, 1) = '\0';
     char *own = sql_test_select(topics, (const char *)text.data, ENGINE_SCAN, 0);
-    char *sqlite = select_by_sqlite(topics, random, &statement, &ordered);
+    char *planned = select_by_operators(topics, random, &statement, &ordered);
     if (verbose)
         printf("%s\n%s\n", query, own);
     totals->skipping += strstr(own, "skipped") != NULL;
     cut_reason(own, !strstr(query, "UNNEST"));
-    cut_reason(sqlite, !strstr(query, "UNNEST"));
+    cut_reason(planned, !strstr(query, "UNNEST"));
     if (!ordered) {
         sql_test_sort(own);
-        sql_test_sort(sqlite);
+        sql_test_sort(planned);
     }
-    if (strcmp(own, sqlite) != 0) {
-        printf("%s\n---- own engine:\n%s---- SQLite:\n%s", query, own, sqlite);
+    if (strcmp(own, planned) != 0) {
+        printf("%s\n---- scan.c:\n%s---- operators:\n%s", query, own, planned);
         exit(1);
     }
     totals->queries++;
     totals->refused += strncmp(own, "error", 5) == 0;
     totals->empty += !*own;
     mem_free(own);
-    mem_free(sqlite);
+    mem_free(planned);
     out_done(&statement);
     out_done(&text);
 }

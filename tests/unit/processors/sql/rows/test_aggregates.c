@@ -39,7 +39,7 @@ static void fill(struct sql_topics *topics)
 static void check_select(const struct sql_topics *topics, const char *query, const char *expected)
 {
     char *script = mem_printf("%s%s", declarations, query);
-    static const enum sql_engine engines[] = { ENGINE_ANY, ENGINE_SQLITE };
+    static const enum sql_engine engines[] = { ENGINE_ANY, ENGINE_OPERATORS };
     for (size_t i = 0; i < ARRAY_COUNT(engines); i++) {
         char *rows = sql_test_select(topics, script, engines[i], 0);
         cr_expect_str_eq(rows, expected, "%s\n%s", query, rows);
