@@ -178,9 +178,9 @@ static void parse_insert(struct sql_parser *parser, struct sql_statement *statem
     if (parse_sees_sign(parser, 0, "(") && !parse_sees_word(parser, 1, "select") &&
         !parse_sees_word(parser, 1, "with"))
         statement->into_names = parse_names(parser, &statement->into_count);
-    bool values = parse_sees_word(parser, 0, "values");
+    const struct sql_query *query = statement->query = parse_outer_query(parser);
+    bool values = query->row_count && !query->limit && !query->offset && !query->with;
     statement->kind = values ? STATEMENT_INSERT_VALUES : STATEMENT_INSERT;
-    statement->query = parse_outer_query(parser);
 }
 
 static void parse_drop(struct sql_parser *parser, struct sql_statement *statement)

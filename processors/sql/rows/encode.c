@@ -252,7 +252,8 @@ static int write_kafka(const struct sql_encoder *encoder, const struct sql_value
     if (source == NO_COLUMN || value_is_null(values[source]) ||
         (!whole && column->type.kind != SQL_DOUBLE))
         return write_raw(encoder, values, out);
-    struct sql_frame frame = { 0 };
+    struct sql_frame frame;
+    sql_frame_init(&frame);
     struct sql_type from = encoder->columns[source].type;
     bool fits = from.kind == column->type.kind || (!whole && sql_is_number(from));
     struct sql_value value =

@@ -87,6 +87,14 @@ def test_continuous_queries_have_views_and_the_rewritten_forms():
         refused(broker, "CREATE OR REPLACE VIEW dear AS SELECT 1 AS nr", "the query seen reads dear")
 
 
+def test_insert_takes_values_with_further_clauses():
+    with harness.Broker() as broker:
+        rows(broker, "CREATE STREAM t (a BIGINT)")
+        rows(broker, "INSERT INTO t VALUES (1) UNION ALL VALUES (2)")
+        rows(broker, "INSERT INTO t VALUES (4), (3) ORDER BY 1 LIMIT 1")
+        assert rows(broker, "SELECT a FROM t ORDER BY a") == [[1], [2], [3]]
+
+
 def test_scripts_as_people_save_them_and_their_output():
     script = "-- a report\nSELECT 1 AS x; /* two */\nSELECT 'é' AS y -- the last\n"
     with harness.Broker() as broker, tempfile.TemporaryDirectory() as folder:
