@@ -201,7 +201,6 @@ static void add_conditions(struct terms *terms, struct exprs conditions)
             add_bound(terms, condition);
         }
     }
-    choose_range(terms);
 }
 
 static size_t key_count(const struct terms *terms)
@@ -274,8 +273,10 @@ static void plan_term(struct select *select, struct join_term *term)
     term->sought = plan_expr(select, term->sought);
 }
 
-static struct join_lookup plan_lookup(struct select *select, struct join_lookup lookup)
+static struct join_lookup plan_lookup(struct select *select, struct terms *terms)
 {
+    choose_range(terms);
+    struct join_lookup lookup = terms->lookup;
     lookup.left = plan_exprs(select, lookup.left);
     lookup.right = plan_exprs(select, lookup.right);
     lookup.operand = plan_exprs(select, lookup.operand);
@@ -307,7 +308,7 @@ enum lookup_rank plan_lookups(
     plan->lookups = executor_alloc(select->executor, count, sizeof(*plan->lookups));
     plan->lookup_count = count;
     for (size_t i = 0; i < count; i++)
-        plan->lookups[i] = plan_lookup(select, all[i].lookup);
+        plan->lookups[i] = plan_lookup(select, &all[i]);
     plan->conditions = plan_exprs(select, common.rest);
     return rank;
 }

@@ -82,6 +82,10 @@ TEST(operators, joins_check_only_pairs_that_an_index_finds)
           "a.k = b.k AND a.id BETWEEN b.id - 5 AND b.id + 10",
             CHECKED(5990) },
         { "SELECT 1 FROM t a JOIN t b ON" COUNTED "ABS(a.id - b.id) <= 1", CHECKED(8998) },
+        /* An operand of OR has the lower bound, and another column the upper one. */
+        { "SELECT COUNT(*) FROM s a JOIN t b ON (b.id > a.id + 2980 OR b.id = a.id) AND b.k <= "
+          "a.id",
+            "18\n" },
         { "SELECT 1 FROM t a JOIN t b WITHIN 10 SECONDS ON" COUNTED "a.k = b.k", CHECKED(8980) },
         { "SELECT 1 FROM t a, t b, t c WHERE" COUNTED "a.id = c.id AND c.mail = b.mail",
             CHECKED(3000) },
