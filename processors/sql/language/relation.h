@@ -184,8 +184,8 @@ const struct sql_statement *sql_schema_columns(struct arena *arena,
     struct sql_error *error);
 /* Return whether the whole of an Avro schema is the relation's only column. */
 bool sql_schema_is_bare(const struct sql_relation *relation, const struct avro_schema *schema);
-/* Append an Avro, Protobuf or JSON schema for the relation's value columns, depending on its format. See
- * schema_text.c. */
+/* Append an Avro, Protobuf or JSON schema for the relation's value columns, depending on its
+ * format. See schema_text.c. */
 void sql_schema_write(struct out *out, const struct sql_relation *relation, struct sql_place place,
     struct sql_error *error);
 /* Return the relation of a topic without a declaration. */
@@ -203,7 +203,7 @@ bool sql_names_topic(struct bytes key);
 /* Append the properties of CREATE ... AS SELECT that describe the output format, such as format =
  * 'avro', schema = '...'. They go into the declaration of the query's result. */
 void sql_write_format(struct out *out, const struct sql_statement *statement);
-/* Check that the statement has only known properties, and each valid and with an effect. */
+/* Check that each property of the statement is known, is valid and has an effect. */
 void sql_check_properties(const struct sql_statement *statement, struct sql_error *error);
 
 #endif

@@ -93,6 +93,7 @@ static int find_reader(const struct decoding *decoding)
 static int find_writer(const struct decoding *decoding)
 {
     struct sql_decoder *decoder = decoding->decoder;
+    CHECK(decoding->tag.data); /* with a registry, the framing is FRAMING_ALWAYS */
     if (decoder->writer && memcmp(decoder->tag, decoding->tag.data, decoding->tag.len) == 0)
         return 0;
     decoder->writer = NULL;

@@ -1,5 +1,5 @@
-/* Types, schema resolution, keys and properties of the record formats. The Avro records were written
- * by fastavro, which also resolves them to the same values. */
+/* Types, schema resolution, keys and properties of the record formats. The Avro records were
+ * written by fastavro, which also resolves them to the same values. */
 #include "protocol/base/mem.h"
 #include "tests/unit/processors/remote/fake_registry.h"
 #include "tests/unit/processors/sql/sql_test.h"
