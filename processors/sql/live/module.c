@@ -256,10 +256,10 @@ static const mr_processor *make_processor(
     maker.inputs = sql_new(arena, (LIVE_PARTS_MAX + 1) * sizeof(*maker.inputs));
     maker.stores = sql_new(arena, (STORES_MAX + 1) * sizeof(*maker.stores));
     if (statement->kind == STATEMENT_INSERT && query->output && !query->plan.appends &&
-        output->kind == RELATION_STREAM) {
+        query->output->kind == RELATION_STREAM) {
         sql_fail(error, statement->name_place.at, statement->name_place.end,
             "the result has rows that change, and %.*s is a stream: insert them into a table",
-            (int)output->name.len, (const char *)output->name.data);
+            (int)statement->name.len, (const char *)statement->name.data);
         return NULL;
     }
     static const mr_conf_decl text = { sizeof(text), MR_STR, 0, SQL_MODULE_KEY, "", "the queries" };

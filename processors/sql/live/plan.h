@@ -1,5 +1,5 @@
 /*
- * plan.h - how a continuous query runs on the engine's operators.
+ * plan.h - how a continuous query runs directly on the engine's operators. Others run as stages.
  *
  * The first relation is a stream or a table, whose records come in one after the other. Each of
  * them is combined with the rows of the other relations (UNNEST, tables, another stream). A row

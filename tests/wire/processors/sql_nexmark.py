@@ -37,10 +37,10 @@ def duck_windows(name, step):
 
 HOP = "TABLE(HOP(TABLE bid, DESCRIPTOR(ts), INTERVAL '2' SECOND, INTERVAL '10' SECOND))"
 SESSION = "TABLE(SESSION(TABLE bid PARTITION BY bidder, DESCRIPTOR(ts), INTERVAL '10' SECOND))"
-DUCK_SESSION = """(SELECT *, MIN(ts) OVER own AS window_start, MAX(ts) OVER own + INTERVAL 10 SECOND AS window_end FROM (
-    SELECT *, COUNT(*) FILTER (WHERE pause > INTERVAL 10 SECOND) OVER (PARTITION BY bidder ORDER BY ts) AS session
-    FROM (SELECT *, ts - LAG(ts) OVER (PARTITION BY bidder ORDER BY ts) AS pause FROM bid))
-    WINDOW own AS (PARTITION BY bidder, session))"""
+DUCK_SESSION = """(SELECT *, MIN(ts) OVER own AS window_start, MAX(ts) OVER own + INTERVAL 10 SECOND AS window_end
+    FROM (SELECT *, COUNT(*) FILTER (WHERE pause > INTERVAL 10 SECOND) OVER (PARTITION BY bidder ORDER BY ts) AS run
+          FROM (SELECT *, ts - LAG(ts) OVER (PARTITION BY bidder ORDER BY ts) AS pause FROM bid))
+    WINDOW own AS (PARTITION BY bidder, run))"""
 DAY, MINUTE = "DATE_FORMAT(ts, 'yyyy-MM-dd')", "DATE_FORMAT(ts, 'HH:mm')"
 CHANNEL_ID = "REGEXP_EXTRACT(url, '(&|^)channel_id=([^&]*)', 2)"
 FOR_DUCKDB = {
@@ -104,7 +104,8 @@ QUERIES = {
              ELSE 'other' END AS daytime, ts, extra, LENGTH(extra) - LENGTH(REPLACE(extra, 'c', '')) AS letters
         FROM bid WHERE 0.908 * price > 1000000 AND 0.908 * price < 50000000"""),
     "q15": ("TABLE", f"SELECT {DAY} AS dt, {STATISTICS} FROM bid GROUP BY {DAY}"),
-    "q16": ("TABLE", f"SELECT channel, {DAY} AS dt, MAX({MINUTE}) AS hm, {STATISTICS} FROM bid GROUP BY channel, {DAY}"),
+    "q16": ("TABLE", f"""SELECT channel, {DAY} AS dt, MAX({MINUTE}) AS hm, {STATISTICS} FROM bid
+        GROUP BY channel, {DAY}"""),
     "q17": ("TABLE", f"""SELECT auction, {DAY} AS dt, {by_price("*", "bids")}, MIN(price) AS lowest,
         MAX(price) AS highest, AVG(price) AS average, SUM(price) AS total FROM bid GROUP BY auction, {DAY}"""),
     "q18": ("TABLE", """SELECT auction, bidder, price, channel, url, ts, extra FROM (
@@ -177,7 +178,8 @@ def answer(oracle, query):
 def check(broker, name, query, expected):
     rows, skipped = duck.select(broker, query)
     extra, missing = duck.unmatched(rows, expected)
-    assert not (extra or missing or skipped), f"{name}: {query}\nonly in Millrace: {extra[:4]}\nonly in DuckDB: {missing[:4]}"
+    assert not (extra or missing or skipped), \
+        f"{name}: {query}\nonly in Millrace: {extra[:4]}\nonly in DuckDB: {missing[:4]}"
 
 
 def is_done(broker, name):

@@ -310,7 +310,7 @@ void stage_add_distinct(
     }
     builder->plan->timer_count += all.closes;
     struct groups *groups = new_groups(builder, input->stage, all, all.exprs, 0);
-    plan_aggregates(builder, input, groups, NULL);
+    plan_aggregates(builder, input, groups, query->aggregates);
     input->stage = &groups->stage;
     for (size_t i = 0; i < input->stage->key.count; i++) {
         struct stage_key_part *part = &input->stage->key.parts[i];

@@ -21,8 +21,10 @@ struct kept {
 static bool read_kept(
     struct stage_run *run, const struct stage *input, struct bytes value, struct kept *ret)
 {
-    if (value.len < COUNTS_SIZE)
-        return stage_damaged(run);
+    if (value.len < COUNTS_SIZE) {
+        (void)stage_damaged(run);
+        return false;
+    }
     ret->copies = be_get64(value.data);
     ret->partners = be_get64(value.data + 8);
     return stage_read_row(
@@ -157,7 +159,9 @@ static int64_t partner_deadline(struct stage_run *run, const struct stage_join *
         struct sql_value time = stage_eval(run, own->bounds[i].expr, values);
         if (time.tag == VALUE_NULL)
             return INT64_MIN;
-        deadline = int64_min(deadline, time.i + own->bounds[i].ms + 1);
+        int64_t at;
+        if (!__builtin_add_overflow(time.i, own->bounds[i].ms + 1, &at))
+            deadline = int64_min(deadline, at);
     }
     return deadline;
 }

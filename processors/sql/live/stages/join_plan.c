@@ -3,6 +3,7 @@
 
 #include "protocol/base/numbers.h"
 
+#define SHIFT_MAX_MS (INT64_C(1) << 48) /* so that sums of intervals and times can't overflow */
 enum { USES_LEFT = 1, USES_RIGHT = 2 };
 
 /* Return which sides a compiled expression reads. */
@@ -35,7 +36,8 @@ static size_t shifted_time(const struct stage_join *join, const struct sql_expr 
     for (size_t i = !adds; i < 2 && (adds || stage_is_call(expr, "-")); i++) {
         const struct sql_expr *interval = expr->args[i];
         if (interval->kind != EXPR_LITERAL || interval->type.kind != SQL_INTERVAL ||
-            interval->constant.tag != VALUE_INT)
+            interval->constant.tag != VALUE_INT || interval->constant.i > SHIFT_MAX_MS ||
+            interval->constant.i < -SHIFT_MAX_MS)
             continue;
         *ms += adds ? interval->constant.i : -interval->constant.i;
         return shifted_time(join, expr->args[!i], ms);

@@ -150,7 +150,7 @@ static void lag_row(struct stage_run *run, const struct lag *lag, const struct s
 {
     const struct stage *stage = &lag->stage;
     struct stage_row row = *own->row;
-    struct bytes stored = bytes_or_empty(stage_get(run, own->key)), last = { NULL, 0 }, entry;
+    struct bytes stored = bytes_or_empty(stage_get(run, own->key)), last = { 0 }, entry = { 0 };
     struct sql_entries entries = { stored.data, bytes_end(stored) };
     struct sql_value *values = stage_widen(run, row.values, stage->width - 1, stage->width);
     struct sql_value value = stage_eval(run, lag->value, values),

@@ -219,7 +219,7 @@ static struct stage_input plan_select(
     struct stage_conditions having = { 0 };
     if (!query->from || query->row_count)
         stage_refuse(builder, query->place, "a continuous query needs a stream or a table in FROM");
-    if (stage_failed(builder))
+    if (!query->from || stage_failed(builder))
         return failed_input(builder);
     struct stage_input input = plan_from(builder, query);
     if (query->grouped && !stage_failed(builder))

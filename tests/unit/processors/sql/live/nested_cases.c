@@ -28,6 +28,12 @@ static const struct form {
     { 'S', true,
         "SELECT s.a, u.w AS b, s.c, s._ts AS ts FROM s LEFT JOIN u ON u.k = s.a AND u.x > s.c "
         "WHERE s.a IS DISTINCT FROM 99" },
+    { 'S', true,
+        "SELECT r.a, s.b, r.c, s._ts AS ts FROM s LEFT JOIN r WITHIN (%N SECONDS, 8 SECONDS) ON "
+        "r.b = s.b AND r.a <> 99 WHERE s.a IS DISTINCT FROM 99" },
+    { 'S', false,
+        "SELECT t.v AS a, x.b, x.c, x.ts FROM (%S) x LEFT JOIN t FOR SYSTEM_TIME AS OF x.ts ON t.k "
+        "= x.b AND t.v <> %N" },
     { 'S', false, "SELECT * FROM (%S) x UNION ALL SELECT * FROM (%S) y" },
     { 'S', false,
         "SELECT x.a, y.b, x.c + y.c AS c, x.ts FROM (%S) x LEFT JOIN (%S) y ON x.a = y.a AND y.ts "
@@ -50,6 +56,10 @@ static const struct form {
         "SELECT * FROM (WITH x AS (%S) SELECT a, b, c, window_start AS ts FROM TUMBLE(TABLE x, "
         "DESCRIPTOR(ts), "
         "INTERVAL '20' SECOND, INTERVAL '%N0' SECOND)) y" },
+    { 'F', true,
+        "SELECT x.a, y.b, y.c, x.window_start AS ts FROM TUMBLE(TABLE s, DESCRIPTOR(_ts), INTERVAL "
+        "'%N0' SECOND) x JOIN TUMBLE(TABLE r, DESCRIPTOR(_ts), INTERVAL '%N0' SECOND) y ON "
+        "x.window_start = y.window_start AND x.a = y.a AND x.b = y.b WHERE x.a <> 99" },
     { 'F', false, "SELECT %G, ts FROM (%F) x GROUP BY b, ts" },
     { 'F', false, "SELECT DISTINCT a % 2 AS a, b, ABS(c) AS c, ts FROM (%F) x" },
     { 'F', false,
@@ -80,6 +90,9 @@ static const struct form {
         "SELECT COUNT(*) AS a, MAX(b) AS b, MIN(c) AS c, MAX(ts) AS ts FROM (%A) x WHERE a > %N" },
     { 'A', false,
         "SELECT DISTINCT a, b, 1.5 AS c, TIMESTAMP '2000-01-01 00:00:00' AS ts FROM (%A) x" },
+    { 'A', false,
+        "SELECT * FROM (WITH x AS (%A) SELECT p.a, p.b, q.c, p.ts FROM x p %J (SELECT b, MAX(c) AS "
+        "c FROM x GROUP BY b) q ON p.b = q.b AND p.c = q.c) y" },
     { 'A', false, "SELECT * FROM (%A) x UNION ALL SELECT * FROM (%A) y" },
     { 'A', false, "SELECT y.a, x.b, y.c, x.ts FROM (%A) x %J (%A) y ON x.b = y.b AND x.a = y.a" },
     { 'A', false,
@@ -110,7 +123,8 @@ static void write_query(struct out *out, struct random *random, char kind, int d
     static const char *const joins[] = { "JOIN", "LEFT JOIN", "RIGHT JOIN", "FULL JOIN" };
     static const char *const groups[] = { "COUNT(*) AS a, b, SUM(c) AS c",
         "COUNT(DISTINCT a) AS a, b, MAX(c) AS c",
-        "MIN(a) FILTER (WHERE c > 0) AS a, b, SUM(DISTINCT c) AS c" };
+        "MIN(a) FILTER (WHERE c > 0) AS a, b, SUM(DISTINCT c) AS c",
+        "CARDINALITY(COLLECT_LIST(b)) AS a, b, MEDIAN(c) AS c" };
     bool leaf = random_below(random, DEPTH_MAX) < (uint64_t)depth;
     const struct form *form;
     do

@@ -139,7 +139,7 @@ TEST(stages, find_the_row_of_a_time)
     fill(&topics);
     char *script = mem_printf("%s%s", declarations, &AS_OF[3]);
     char *rows = sql_test_select(&topics, script, ENGINE_ANY, 0);
-    cr_expect(strstr(rows, "only a continuous query keeps the earlier rows"), "%s", rows);
+    cr_expect_str_eq(rows, "1\n2\nNULL\nNULL\n");
     mem_free(rows);
     mem_free(script);
     sql_topics_done(&topics);
@@ -180,6 +180,15 @@ TEST(stages, do_what_each_clause_says)
             "o 1 {\"item\":\"tea\",\"n\":4}\n" },
         { "CREATE TABLE o AS SELECT item, n FROM prices FULL JOIN stock USING (item) WHERE n = 6",
             "o oil {\"item\":\"oil\",\"n\":6}\n" },
+        { "CREATE STREAM o AS SELECT * FROM (SELECT window_end AS e, LAST(item) AS i, "
+          "COLLECT_LIST(n) AS l FROM TUMBLE(TABLE orders, DESCRIPTOR(_ts), INTERVAL '1' DAY, TIME "
+          "ZONE 'Asia/Tokyo') GROUP BY window_end) EMIT FINAL",
+            "o 1970-01-01T15:00:00.000Z "
+            "{\"e\":\"1970-01-01T15:00:00.000Z\",\"i\":\"tea\",\"l\":[1,4,0,4]}\n" },
+        /* An earlier release ignored this ON. */
+        { SQL_DIALECT_7
+            "CREATE STREAM o AS SELECT x FROM paid JOIN UNNEST(ARRAY[1, 9]) AS u(x) ON x = n",
+            "o p1 {\"x\":1}\no p1 {\"x\":9}\n" },
         { "INSERT INTO stock SELECT item, MAX(c) AS n FROM (SELECT item, n, COUNT(*) AS c FROM "
           "orders GROUP BY item, n) GROUP BY item",
             "stock tea {\"item\":\"tea\",\"n\":1}\nstock jam {\"item\":\"jam\",\"n\":1}\n"

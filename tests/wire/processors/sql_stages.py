@@ -1,0 +1,52 @@
+"""Continuous queries over subqueries and joins delete their state when time allows it."""
+
+import json
+import pathlib
+import sys
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
+import harness
+
+RECORDS = 1000
+STEP_MS = 60000
+WINDOWS = "TUMBLE(TABLE s, DESCRIPTOR(_ts), INTERVAL '5' MINUTE)"
+# Each query, and the rows of state that it may have at the end: those of the last minutes, or the last hour for AS OF.
+QUERIES = {
+    "grouped": (f"TABLE grouped AS SELECT window_end, MAX(c) AS m FROM (SELECT window_end, k, COUNT(DISTINCT n) AS c"
+                f" FROM {WINDOWS} GROUP BY window_end, k) GROUP BY window_end", 20),
+    "ranked": (f"TABLE ranked AS SELECT * FROM (SELECT *, ROW_NUMBER() OVER (PARTITION BY window_end ORDER BY n) AS r"
+               f" FROM (SELECT DISTINCT window_end, n FROM {WINDOWS})) WHERE r <= 2", 20),
+    "ranged": ("STREAM ranged AS SELECT a.n FROM s AS a FULL JOIN s AS b ON a.k = b.k"
+               " AND b._ts BETWEEN a._ts + INTERVAL '1' MINUTE AND a._ts + INTERVAL '5' MINUTE", 20),
+    "lagged": ("STREAM lagged AS SELECT LAG(n) OVER (PARTITION BY k ORDER BY _ts) AS l FROM s", 20),
+    "versions": ("STREAM versions AS SELECT t.n FROM s JOIN t FOR SYSTEM_TIME AS OF s._ts ON t.k = s.k", 80),
+}
+
+
+def sql(broker, text):
+    status, answer = broker.ask("POST", "/v1/sql", {"sql": text})
+    assert status == 200, (text, answer)
+
+
+def has_read_all(broker, name):
+    info = json.loads(harness.millrace("process", "show", name, "--json", broker=broker).stdout)
+    assert not info.get("error"), info
+    return info["lag"] == 0 and info["records"] >= RECORDS
+
+
+def test_state_does_not_grow():
+    records = "\n".join(json.dumps({"key": f"k{n % 3}", "value": {"n": n}, "timestamp": 1700000000000 + n * STEP_MS})
+                        for n in range(RECORDS))
+    with harness.Broker() as broker:
+        for declaration in ("STREAM s (k VARCHAR KEY, n BIGINT)", "TABLE t (k VARCHAR PRIMARY KEY, n BIGINT)"):
+            sql(broker, f"CREATE {declaration} WITH (partitions = 1, retention = '100000 days')")
+            harness.millrace("produce", declaration.split()[1], "--json-lines", "-q", broker=broker, input=records)
+        for name, (query, most) in QUERIES.items():
+            sql(broker, f"CREATE {query}")
+            harness.wait_until(lambda: has_read_all(broker, name), what=f"the end of {name}")
+            rows = harness.millrace("process", "query", name, "state", "--json", broker=broker).stdout.splitlines()
+            assert 2 <= len(rows) <= most, (name, len(rows))
+
+
+if __name__ == "__main__":
+    harness.main(globals())
