@@ -30,6 +30,7 @@ ORDER = {
     "processors/state": [".", "tables", "windows"],
     "processors/sql": ["time", "language", "functions", "rows", "catalog", "live", "adhoc", "session"],
     "processors/isolation": [". statements"],
+    "processors/sql/language": [". parse bind"],
     "processors/sql/adhoc": [". operators"],
     "processors/sql/live": [". stages"],
     "processors/engine": [". runner rescale"],

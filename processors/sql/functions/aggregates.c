@@ -1,5 +1,5 @@
-/* aggregates.c - the table of aggregates. language/bind_aggregate.c explains the signatures, and
- * rows/aggregate.h computes the values. */
+/* aggregates.c - the table of aggregates. language/bind/bind_aggregate.c explains the signatures,
+ * and rows/aggregate.h computes the values. */
 #include "processors/sql/functions/functions.h"
 
 #define ROW(name, signature, what, help)                                                           \

@@ -1,7 +1,7 @@
 /* functions_json.c - functions of JSON texts. A text that is not JSON has no parts, so they return
  * NULL for it. See functions.h. */
 #include "processors/sql/functions/characters.h"
-#include "processors/sql/language/bind_scope.h"
+#include "processors/sql/language/bind/bind_scope.h"
 #include "processors/sql/language/nested.h"
 #include "processors/sql/language/words.h"
 #include "protocol/formats/json/json.h"

@@ -3,7 +3,7 @@
  *
  * Comparisons of rows, and those with ANY and ALL, are rewritten with AND, OR and plain subqueries.
  */
-#include "processors/sql/language/parse_nodes.h"
+#include "processors/sql/language/parse/parse_nodes.h"
 #include "protocol/base/mem.h"
 
 /* An operand, and what is needed to use it more than once. */

@@ -1,5 +1,5 @@
 /* bind_join.c - turns USING and NATURAL into conditions, and merges their columns. See bind.h. */
-#include "processors/sql/language/bind_scope.h"
+#include "processors/sql/language/bind/bind_scope.h"
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/words.h"
 

@@ -1,5 +1,5 @@
 /* bind_expr.c - binds expressions. See bind.h. */
-#include "processors/sql/language/bind_scope.h"
+#include "processors/sql/language/bind/bind_scope.h"
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/words.h"
 

@@ -2,8 +2,8 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "processors/sql/language/parse_nodes.h"
-#include "processors/sql/language/parse_time.h"
+#include "processors/sql/language/parse/parse_nodes.h"
+#include "processors/sql/language/parse/parse_time.h"
 #include "processors/sql/language/words.h"
 #include "protocol/text/c_locale.h"
 

@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "processors/sql/language/nested.h"
-#include "processors/sql/language/parse_nodes.h"
+#include "processors/sql/language/parse/parse_nodes.h"
 #include "processors/sql/language/words.h"
 
 static struct sql_expr *text_literal(struct sql_parser *parser, uint32_t at, struct bytes text)

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 #include "processors/sql/language/nested.h"
-#include "processors/sql/language/parse_time.h"
+#include "processors/sql/language/parse/parse_time.h"
 #include "processors/sql/language/words.h"
 #include "protocol/text/c_locale.h"
 

@@ -1,7 +1,7 @@
 /* bind_select.c - binds the clauses of one SELECT or VALUES. See bind.h. */
 #include <stdio.h>
 
-#include "processors/sql/language/bind_scope.h"
+#include "processors/sql/language/bind/bind_scope.h"
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/words.h"
 #include "protocol/text/c_locale.h"

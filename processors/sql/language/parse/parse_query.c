@@ -1,5 +1,5 @@
 /* parse_query.c - parses SELECT and VALUES, and what combines them. See parse.h. */
-#include "processors/sql/language/parse_nodes.h"
+#include "processors/sql/language/parse/parse_nodes.h"
 #include "processors/sql/language/words.h"
 
 struct sql_from *sql_new_from(struct arena *arena, struct sql_place place)

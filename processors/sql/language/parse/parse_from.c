@@ -1,6 +1,6 @@
 /* parse_from.c - parses the relations of FROM: names, windows, joins. See parse.h. */
 #include "processors/sql/language/parse.h"
-#include "processors/sql/language/parse_time.h"
+#include "processors/sql/language/parse/parse_time.h"
 #include "processors/sql/language/words.h"
 
 /* Parse the name of a stream, a table or a topic, or system.name. */

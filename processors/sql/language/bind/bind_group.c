@@ -5,7 +5,7 @@
  * expression, in which leaves replace the GROUP BY expressions (run_group) and the aggregates
  * (run_aggregate). A leaf's `column` is the index of the value that it reads.
  */
-#include "processors/sql/language/bind_scope.h"
+#include "processors/sql/language/bind/bind_scope.h"
 #include "processors/sql/language/parse.h"
 
 /* ---- GROUP BY -------------------------------------------------------------------------------- */

@@ -4,7 +4,7 @@
  * Each use parses the view again, so that it is a subquery like any other. SQL_FROM_MAX limits how
  * far views over views can grow.
  */
-#include "processors/sql/language/bind_scope.h"
+#include "processors/sql/language/bind/bind_scope.h"
 #include "processors/sql/language/names.h"
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/words.h"

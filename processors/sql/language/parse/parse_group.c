@@ -1,5 +1,5 @@
 /* parse_group.c - parses GROUP BY, with ROLLUP, CUBE and GROUPING SETS. See parse.h. */
-#include "processors/sql/language/parse_nodes.h"
+#include "processors/sql/language/parse/parse_nodes.h"
 
 enum { SET_BITS = 64 };
 

@@ -9,7 +9,7 @@
  *
  * The RIGHT JOIN gives the empty sets their row of totals even if there is no input.
  */
-#include "processors/sql/language/bind_scope.h"
+#include "processors/sql/language/bind/bind_scope.h"
 #include "processors/sql/language/parse.h"
 
 static struct sql_expr *number(struct sql_binder *binder, struct sql_place place, uint64_t value)

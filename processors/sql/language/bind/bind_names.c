@@ -1,7 +1,7 @@
 /* bind_names.c - resolves the names of columns. See bind.h. */
 #include <stdio.h>
 
-#include "processors/sql/language/bind_scope.h"
+#include "processors/sql/language/bind/bind_scope.h"
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/words.h"
 #include "protocol/text/nearest.h"

@@ -2,7 +2,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "processors/sql/language/bind_scope.h"
+#include "processors/sql/language/bind/bind_scope.h"
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/window.h"
 #include "processors/sql/language/words.h"

@@ -1,5 +1,5 @@
 /* bind_subquery.c - binds queries in expressions, and makes subqueries of its own. See bind.h. */
-#include "processors/sql/language/bind_scope.h"
+#include "processors/sql/language/bind/bind_scope.h"
 #include "processors/sql/language/parse.h"
 
 /* ---- a query as a relation ------------------------------------------------------------------- */

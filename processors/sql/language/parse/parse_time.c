@@ -1,5 +1,5 @@
 /* parse_time.c - see parse_time.h. */
-#include "processors/sql/language/parse_time.h"
+#include "processors/sql/language/parse/parse_time.h"
 
 #include "processors/sql/language/convert_time.h"
 #include "processors/sql/language/words.h"
