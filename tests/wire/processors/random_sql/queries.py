@@ -172,7 +172,7 @@ class Maker:
             scope = scope + [("i", text(f"{name}.e"))]
         return source, scope
 
-    def select(self, letters, depth, exact):
+    def select(self, letters, depth, exact, operand):
         source, scope = self.source(depth)
         rest = text(" FROM ", source, text(" WHERE ", self.condition(scope, depth)) if self.chance(0.5) else "")
         kind, distinct = self.rng.random(), self.chance(0.15)
@@ -188,15 +188,18 @@ class Maker:
         else:
             items = [self.expr(letter, scope, self.rng.randrange(2), exact) for letter in letters]
             items[0] = kind < 0.6 and self.window(letters[0], scope, exact) or items[0]
+        if operand:  # otherwise DuckDB rounds a DECIMAL to the scale of a sum in the other operand
+            items = [(ours, f"CAST({theirs} AS DECIMAL(35,10))" if letter in "mw" else theirs)
+                     for letter, (ours, theirs) in zip(letters, items)]
         return text("SELECT ", "DISTINCT " * distinct,
                     listed([text(item, f" AS c{i}") for i, item in enumerate(items)]), rest)
 
     def query(self, letters, depth, exact=True, ordered=False):
         limited, operators = self.chance(0.15), self.rng.choice([0] * 10 + [1, 1, 2])
-        made = self.select(letters, depth, exact or limited or ordered or operators > 0)
+        made = self.select(letters, depth, exact or limited or ordered or operators > 0, operators > 0)
         for _ in range(operators):
             operator = self.rng.choice(["UNION", "UNION ALL", "INTERSECT", "EXCEPT", "INTERSECT ALL", "EXCEPT ALL"])
-            made = text(made, f" {operator} ", self.select(letters, depth - 1, True))
+            made = text(made, f" {operator} ", self.select(letters, depth - 1, True, True))
         if limited or ordered:
             made = text(made, " ORDER BY ", ", ".join(f"c{i}{self.direction()}" for i in range(len(letters))))
         return text(made, f" LIMIT {self.rng.choice('0135')} OFFSET {self.rng.choice('002')}" * limited)
