@@ -9,17 +9,8 @@
 #include "protocol/text/trim.h"
 
 enum {
-    DOUBLE_DIGITS = 17,       /* a longer number is no DOUBLE that a program has printed */
-    DOUBLE_WHOLE_DIGITS = 15, /* a DOUBLE holds each whole number of this length */
     SHOWN_MAX = 40,
     WARNINGS_LEN_MAX = 1000,
-};
-
-/* What the cells of a column have in common if they are read as numbers. */
-struct numbers {
-    int whole_digits, fraction_digits;
-    bool fractions, reals, grouped;
-    bool beyond_double, beyond_bigint;
 };
 
 /* A cell for a message. */
@@ -32,10 +23,11 @@ struct csv_column {
     struct bytes name;
     unsigned readings; /* those that fit all cells; 0: it is a text */
     bool has_values, has_cells;
-    struct numbers numbers[2]; /* for CSV_POINT and CSV_COMMA */
-    struct shown ambiguous;    /* the first cell whose readings have different values */
-    struct shown first_text;   /* the cell that has made it a text */
-    int64_t like_numbers;      /* cells that look like numbers, minus the others */
+    bool grouped;                  /* as CSV_POINT, a number has separators of thousands */
+    struct sql_numbers numbers[2]; /* for CSV_POINT and CSV_COMMA */
+    struct shown ambiguous;        /* the first cell whose readings have different values */
+    struct shown first_text;       /* the cell that has made it a text */
+    int64_t like_numbers;          /* cells that look like numbers, minus the others */
 };
 
 struct sql_csv {
@@ -110,26 +102,6 @@ static bool set_options(struct sql_csv *csv, const struct sql_from *from, struct
 
 /* ---- types ----------------------------------------------------------------------------------- */
 
-static void add_number(struct numbers *numbers, const struct csv_number *number)
-{
-    struct sql_value ignored;
-    if (number->whole_digits > numbers->whole_digits)
-        numbers->whole_digits = number->whole_digits;
-    if (number->fraction_digits > numbers->fraction_digits)
-        numbers->fraction_digits = number->fraction_digits;
-    numbers->fractions |= !number->whole;
-    numbers->reals |= number->real;
-    numbers->grouped |= number->grouped;
-    if (number->whole_digits <= DOUBLE_WHOLE_DIGITS && !number->fraction_digits)
-        return;
-    size_t first = strspn(number->text, "-0."), digits = 0;
-    for (size_t i = first; i < number->len; i++)
-        digits += number->text[i] != '.';
-    numbers->beyond_double |= number->whole || digits > DOUBLE_DIGITS;
-    numbers->beyond_bigint |= number->whole && !sql_text_read(bytes_of(number->text, number->len),
-                                                   sql_type_of(SQL_BIGINT), &ignored);
-}
-
 /* Keep the readings as numbers that fit a cell. Returns whether they give different values. */
 static bool add_numbers(struct csv_column *column, struct bytes cell, unsigned *fit)
 {
@@ -137,8 +109,8 @@ static bool add_numbers(struct csv_column *column, struct bytes cell, unsigned *
     for (unsigned i = 0; i < 2; i++) {
         if (!(column->readings & CSV_POINT << i) || !csv_number_read(cell, ".,"[i], &read[i]))
             continue;
-        read[i].text[read[i].len] = '\0';
-        add_number(&column->numbers[i], &read[i]);
+        sql_numbers_add(&column->numbers[i], bytes_of(read[i].text, read[i].len));
+        column->grouped |= i == 0 && read[i].grouped;
         *fit |= CSV_POINT << i;
     }
     return *fit == CSV_NUMBERS && read[0].len != read[1].len;
@@ -211,17 +183,23 @@ static bool names_sum(struct bytes cell)
 static void choose_readings(struct sql_csv *csv)
 {
     unsigned seen = 0;
+    bool dotted = false; /* a column has numbers like 1.234.567, which can also be something else */
     for (size_t i = 0; i < csv->column_count; i++) {
         struct csv_column *column = &csv->columns[i];
         column->readings = column->has_values ? column->readings : 0;
-        seen |= column->readings & (column->readings - 1) ? 0 : column->readings;
+        if (column->readings == CSV_COMMA && !column->numbers[1].fractions)
+            dotted = true;
+        else if (!(column->readings & (column->readings - 1)))
+            seen |= column->readings;
     }
     for (size_t i = 0; i < csv->column_count; i++) {
         struct csv_column *column = &csv->columns[i];
         unsigned common = column->readings & seen;
         /* 1.250 is a fraction, unless the file is one of those that have decimal commas. */
-        if (column->readings == CSV_NUMBERS && !common && !column->numbers[0].grouped)
+        if (column->readings == CSV_NUMBERS && !common && !column->grouped && !dotted)
             common = CSV_POINT;
+        if (column->readings == CSV_COMMA && (seen & CSV_NUMBERS) == CSV_POINT)
+            column->readings = 0;
         column->readings = common ? common : column->readings;
         if (!(column->readings & (column->readings - 1)))
             column->ambiguous.line = 0;
@@ -231,17 +209,13 @@ static void choose_readings(struct sql_csv *csv)
 
 static struct sql_type type_of(const struct csv_column *column)
 {
-    const struct numbers *numbers = &column->numbers[column->readings == CSV_COMMA];
+    const struct sql_numbers *digits = &column->numbers[column->readings == CSV_COMMA];
     if (!(column->readings & CSV_NUMBERS))
         return sql_type_of(!column->readings                 ? SQL_VARCHAR
                            : column->readings == CSV_BOOLEAN ? SQL_BOOLEAN
                                                              : SQL_TIMESTAMP);
-    if (!numbers->fractions) /* longer ones are identifiers */
-        return sql_type_of(numbers->beyond_bigint ? SQL_VARCHAR : SQL_BIGINT);
-    if (numbers->reals || !numbers->beyond_double ||
-        numbers->whole_digits + numbers->fraction_digits > SQL_DECIMAL_DIGITS_MAX)
-        return sql_type_of(SQL_DOUBLE);
-    return sql_decimal(SQL_DECIMAL_DIGITS_MAX, numbers->fraction_digits);
+    bool identifiers = digits->beyond_bigint && !digits->fractions && !digits->reals;
+    return identifiers ? sql_type_of(SQL_VARCHAR) : sql_numbers_type(digits);
 }
 
 /* ---- the first pass -------------------------------------------------------------------------- */
@@ -308,9 +282,10 @@ static void add_row(
         if (count < csv->column_count)
             add_cell(csv, &csv->columns[count], cell, rows->row_line);
         else if (cell.len)
-            text_rows_fail(rows, "the row has more cells than the %zu of the first row: '%.*s'",
+            text_rows_fail(rows, "the row has more cells than the %zu of the first row: '%.*s'%s",
                 csv->column_count, cell.len > SHOWN_MAX ? SHOWN_MAX : (int)cell.len,
-                (const char *)cell.data);
+                (const char *)cell.data,
+                csv->column_count <= 2 ? "; skip = n skips a title of n lines" : "");
     }
     if (cells.failed)
         text_rows_fail(rows, "a cell has text after its closing quote");
@@ -364,6 +339,9 @@ void sql_csv_warn(const struct sql_csv *csv, const bool *used, struct bytes path
 {
     const char *name = (const char *)path.data;
     size_t end = out->len + WARNINGS_LEN_MAX;
+    if (csv->layout.doubt)
+        out_printf(out, "%s%s, line %lld: %s", out->len ? "\n" : "", name,
+            (long long)csv->layout.skip + 1, csv->layout.doubt);
     if (csv->sum.line && csv->column_count > 1)
         out_printf(out,
             "%s%s, line %llu: the row '%s' counts like the others; WHERE _offset < %llu leaves it "

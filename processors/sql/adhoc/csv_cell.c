@@ -48,35 +48,44 @@ static int append(struct csv_number *number, struct bytes text)
     return (int)text.len;
 }
 
+/* Return whether a number with points between its groups can be an IPv4 address. */
+static bool is_address(struct bytes text)
+{
+    size_t groups = 0;
+    do {
+        struct bytes group = take_all(&text, c_isdigit);
+        if (group.len == 3 && memcmp(group.data, "255", 3) > 0)
+            return false;
+        groups++;
+    } while (take(&text, "."));
+    return groups == 4 && !text.len;
+}
+
 /* Read the digits before the decimal mark. Groups of three can have a separator before them. */
 static bool read_whole(struct bytes *text, uint8_t mark, struct csv_number *number)
 {
     const char *const separators[] = { mark == '.' ? "," : ".", " ", "'", "\xc2\xa0",
         "\xe2\x80\xaf", "\xe2\x80\x99" };
-    struct bytes first = take_all(text, c_isdigit);
-    bool zero = first.len && first.data[0] == '0';
-    number->whole_digits = append(number, first.len ? first : bytes_text("0"));
-    if (!first.len || zero) {
-        number->whole_digits = 0;
+    struct bytes whole = *text, first = take_all(text, c_isdigit);
+    append(number, first.len ? first : bytes_text("0"));
+    if (!first.len || first.data[0] == '0')
         return first.len == 1 || (!first.len && text->len > 1 && text->data[0] == mark);
-    }
-    for (size_t i = 0; first.len <= 3 && !number->grouped && i < ARRAY_COUNT(separators); i++) {
+    for (size_t i = 0;
+         text->len && first.len <= 3 && !number->grouped && i < ARRAY_COUNT(separators); i++) {
         while (take(text, separators[i])) {
-            struct bytes group = take_all(text, c_isdigit);
-            if (group.len != 3)
+            if (append(number, take_all(text, c_isdigit)) != 3)
                 return false;
-            number->whole_digits += append(number, group);
             number->grouped = true;
         }
     }
-    return true;
+    return !number->grouped || !is_address(whole);
 }
 
 bool csv_number_read(struct bytes cell, uint8_t mark, struct csv_number *ret)
 {
+    struct sql_value ignored;
     ret->len = 0;
-    ret->whole_digits = ret->fraction_digits = 0;
-    ret->whole = ret->real = ret->grouped = false;
+    ret->grouped = false;
     if (cell.len >= CSV_NUMBER_MAX)
         return false;
     if (take(&cell, "-") || take(&cell, "\xe2\x88\x92"))
@@ -84,26 +93,21 @@ bool csv_number_read(struct bytes cell, uint8_t mark, struct csv_number *ret)
     if (word_equal(cell, "nan") || word_equal(cell, "inf") || word_equal(cell, "infinity")) {
         ret->len = c_tolower(cell.data[0]) == 'n' ? 0 : ret->len;
         append(ret, bytes_text(c_tolower(cell.data[0]) == 'n' ? "NaN" : "Infinity"));
-        ret->real = true;
         return true;
     }
     if (!read_whole(&cell, mark, ret))
         return false;
-    ret->whole = !cell.len;
     if (take(&cell, mark == '.' ? "." : ",")) {
         append(ret, bytes_text("."));
-        ret->fraction_digits = append(ret, take_all(&cell, c_isdigit));
-        if (!ret->fraction_digits)
+        if (!append(ret, take_all(&cell, c_isdigit)))
             return false;
     }
-    if (take(&cell, "e") || take(&cell, "E")) {
-        bool negative = !take(&cell, "+") && take(&cell, "-");
-        append(ret, bytes_text(negative ? "e-" : "e"));
-        int digits = append(ret, take_all(&cell, c_isdigit));
-        ret->real = true;
-        return digits && digits <= 3 && !cell.len;
-    }
-    return !cell.len;
+    if (!take(&cell, "e") && !take(&cell, "E"))
+        return !cell.len;
+    bool negative = !take(&cell, "+") && take(&cell, "-");
+    append(ret, bytes_text(negative ? "e-" : "e"));
+    return append(ret, take_all(&cell, c_isdigit)) && !cell.len &&
+           sql_text_read(bytes_of(ret->text, ret->len), sql_type_of(SQL_DOUBLE), &ignored);
 }
 
 static bool is_ornament(int c)

@@ -27,10 +27,7 @@ enum { CSV_NUMBER_MAX = 80 }; /* characters; a longer number is a text */
 struct csv_number {
     char text[CSV_NUMBER_MAX]; /* with a point, and without separators of thousands */
     size_t len;
-    int whole_digits, fraction_digits; /* `whole_digits` is 0 for a number below 1 */
-    bool whole;                        /* it has neither a decimal mark nor an exponent */
-    bool real;                         /* it has an exponent, or is NaN or infinite */
-    bool grouped;                      /* it has separators of thousands */
+    bool grouped; /* it has separators of thousands */
 };
 
 /* Return whether a cell stands for a missing number or date, such as NA. */

@@ -20,7 +20,7 @@ struct sample {
         bool comment; /* it begins with # */
         bool padded;  /* a blank follows each delimiter */
         /* For each of the first cells, a bit that says whether it has this kind of value. */
-        uint64_t texts, values, years;
+        uint64_t texts, values, years, missing;
     } rows[SAMPLE_ROWS];
     size_t count;
     size_t width, agreeing; /* the most frequent number of cells, and how many rows have it */
@@ -70,6 +70,7 @@ static struct sample_row describe(struct bytes text, uint8_t delimiter, struct s
         cell = text_trim(cell);
         row.filled += cell.len > 0;
         row.padded &= !cells.line.len || cells.line.data[0] == ' ';
+        row.missing |= cell.len && csv_is_missing(cell) ? bit : 0;
         if (!bit || csv_is_missing(cell))
             continue;
         *(csv_readings(cell, CSV_ANY, false) ? &row.values : &row.texts) |= bit;
@@ -138,15 +139,19 @@ static size_t after_title(const struct sample *sample)
     return names || (head->texts && !head->values && (apart || alone)) ? first : sure;
 }
 
-static enum csv_header header_of(const struct sample *sample, size_t first)
+static void find_header(struct csv_layout *layout, const struct sample *sample, size_t first)
 {
     const struct sample_row *head = &sample->rows[first];
-    uint64_t typed = typed_columns(sample, first + 1), years = head->years;
+    uint64_t typed = typed_columns(sample, first + 1), years = head->years & typed;
     for (size_t i = first + 1; i < sample->count; i++)
         years &= ~sample->rows[i].years;
-    if (!head->cells || (head->texts | years) & typed)
-        return CSV_HEADER_YES;
-    return head->values & typed || (head->values && !head->texts) ? CSV_HEADER_NO : CSV_HEADER_YES;
+    bool names = !head->cells || head->texts & typed;
+    bool values = (head->values | head->missing) & typed || (head->values && !head->texts);
+    layout->header = names || years || !values ? CSV_HEADER_YES : CSV_HEADER_NO;
+    if (!names && years)
+        layout->doubt = "this row is read as the header: write header = true or header = false";
+    else if (layout->header == CSV_HEADER_NO && first && !sample->rows[first - 1].comment)
+        layout->doubt = "the rows above are read as a title: write header = false if they are none";
 }
 
 /* Take the line `sep=;`, with which a spreadsheet names the delimiter. */
@@ -186,7 +191,7 @@ static uint8_t find_delimiter(
 void csv_layout_find(struct csv_layout *layout, struct text_rows *rows)
 {
     struct sample sample;
-    bool finds_title = layout->skip < 0;
+    bool finds_title = layout->skip < 0 && layout->header != CSV_HEADER_NO;
     take_named_delimiter(layout, rows);
     if (!layout->delimiter)
         layout->delimiter = find_delimiter(*layout, rows, &sample);
@@ -194,7 +199,8 @@ void csv_layout_find(struct csv_layout *layout, struct text_rows *rows)
     if (sample.count) {
         size_t first = finds_title ? after_title(&sample) : 0;
         layout->skip = (int64_t)sample.rows[first].line - 1;
-        layout->header = layout->header ? layout->header : header_of(&sample, first);
+        if (!layout->header)
+            find_header(layout, &sample, first);
         layout->padded = layout->header == CSV_HEADER_YES && sample.rows[first].cells > 1 &&
                          sample.rows[first].padded && sample.rows[first].filled > 1;
     }

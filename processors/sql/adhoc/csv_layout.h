@@ -19,6 +19,7 @@ struct csv_layout {
     int64_t skip;           /* lines above the header or the first row; -1: unknown */
     enum csv_header header; /* the first row has the names of the columns */
     bool padded;            /* blanks follow each delimiter, and are no part of the cells */
+    const char *doubt;      /* why the first row may be another one; or NULL */
 };
 
 /* Find what is unknown in `layout`, and move to the header or the first row. */

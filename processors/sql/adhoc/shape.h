@@ -7,10 +7,23 @@
 
 enum { SQL_SHAPE_FIELDS_MAX = 10000 };
 
+/* What the numbers of a column have in common. */
+struct sql_numbers {
+    size_t whole, fraction; /* the most digits before and after the point */
+    bool fractions, reals;  /* some have a point; some have an exponent, or are not finite */
+    bool beyond_double, beyond_bigint;
+};
+/* Add a number that is written as in JSON, or NaN or an infinity. */
+void sql_numbers_add(struct sql_numbers *digits, struct bytes number);
+/* Return BIGINT or DOUBLE if it keeps the digits of all numbers, and otherwise a DECIMAL if one
+ * can. */
+struct sql_type sql_numbers_type(const struct sql_numbers *digits);
+
 /* The common type of the values added so far. A zeroed struct means that none were added. */
 struct sql_shape {
-    struct bytes name; /* of a field */
-    enum sql_kind kind;
+    struct bytes name;  /* of a field */
+    enum sql_kind kind; /* SQL_DOUBLE stands for all numbers */
+    struct sql_numbers digits;
     struct sql_shape *fields; /* a STRUCT's fields; for an ARRAY, [0] is the element type */
     size_t field_count;
 };

@@ -196,6 +196,9 @@ def test_doubts_about_a_file_are_shown() -> None:
                 f"{file}, line 5: the row 'Total' counts like the others; WHERE _offset < 5 leaves it out",
                 f"{file}, line 3: the column n is a VARCHAR because of '#DIV/0!'",
                 f"{file}, line 2: the column price is a VARCHAR because of '$1'"], done
+        (broker.directory / "years.csv").write_text("ann,2000\nbob,150\n")
+        answer = do(broker, "SELECT COUNT(*) FROM csv('years.csv')", files=str(broker.directory))
+        assert "line 1: this row is read as the header" in answer["warning"], answer
         do(broker, "CREATE STREAM t (note VARCHAR, n VARCHAR)")
         status, answer = ask(broker, "INSERT INTO t SELECT n, note FROM csv('n.csv')", files=str(broker.directory))
         assert status == 400 and "the column n would go into note" in answer["error"], answer

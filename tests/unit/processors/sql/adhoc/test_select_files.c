@@ -125,10 +125,13 @@ TEST(select_files, finds_the_header)
             "Ann|1\nBob|2\n" },
         { "Ann,1\nBob,2\n", "SELECT SUM(column2) FROM csv('$')", "3\n" },
         { "Ann,x\nBob,y\n", "SELECT COUNT(*) FROM csv('$', header = false)", "2\n" },
+        { "Ann,,\nBob,5,1\n", "SELECT COUNT(*) FROM csv('$', header = false)", "2\n" },
+        { "Ann,NA\nBob,5\n", "SELECT COUNT(*) FROM csv('$')", "2\n" },
         { "land,2025,2026\nIE,1,2\n", "SELECT \"2026\" FROM csv('$')", "2\n" },
         { ",a\n0,x\n1,y\n", "SELECT column1, a FROM csv('$')", "0|x\n1|y\n" },
         { "name\nSmith, John\nDoe, Jane\n", "SELECT * FROM csv('$')",
-            "error: $, line 2: the row has more cells than the 1 of the first row: ' John'" },
+            "error: $, line 2: the row has more cells than the 1 of the first row: ' John'; "
+            "skip = n skips a title of n lines" },
         { "id,n\n1,2\nPrinted in May\n", "SELECT * FROM csv('$')",
             "error: $, line 3: this looks like a note, not a row: delete it, or write text = "
             "true" },
@@ -155,6 +158,12 @@ TEST(select_files, reads_numbers_as_people_write_them)
             "decimal = ',' after the path" },
         { "a;b\n1,250;x\n", "SELECT a FROM csv('$', decimal = ',')", "1.25\n" },
         { "a\n12345678901234567.89\n0.01\n", sum, "12345678901234567.90\n" },
+        { "a\n99999999999999.99\n", sum, "99999999999999.99\n" },
+        { "a\n0.30000000000000004\n", "SELECT a * 3 FROM csv('$')", "0.9000000000000001\n" },
+        { "ip,a\n192.168.100.200,1.250\n", "SELECT * FROM csv('$')", "192.168.100.200|1.25\n" },
+        { "a\n1\n1e400\n", "SELECT MAX(a) FROM csv('$')", "1e400\n" },
+        { "{\"\":4,\"a\":9007199254740993}\n{\"a\":0.5}", "SELECT SUM(a) FROM json_lines('$')",
+            "9007199254740993.5\n" },
         { "a\n-999\n1\n", "SELECT SUM(a) FROM csv('$', missing = '-999')", "1\n" },
         { "a\n1.50\n", "SELECT a FROM csv('$', text = true)", "1.50\n" },
         { "{\"a\":18446744073709551615}\n{\"a\":1}", "SELECT SUM(a) FROM json_lines('$')",
@@ -186,7 +195,8 @@ TEST(select_files, names_the_place_of_a_mistake)
 {
     static const struct example examples[] = {
         { "a,b\n1,2\n\n1,2,3\n", "SELECT * FROM csv('$')",
-            "error: $, line 4: the row has more cells than the 2 of the first row: '3'" },
+            "error: $, line 4: the row has more cells than the 2 of the first row: '3'; skip = n "
+            "skips a title of n lines" },
         { "a\n1\n\"x\n2\n", "SELECT * FROM csv('$')",
             "error: $, line 3: a closing quote is missing" },
         { "a\n\"x\"y\n", "SELECT * FROM csv('$')",
