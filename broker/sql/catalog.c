@@ -43,7 +43,7 @@ static bool read_entry(struct bytes value, struct sql_entry *ret)
     return true;
 }
 
-bool catalog_find(const struct storage *storage, struct bytes name, struct sql_entry *ret)
+static bool find(void *storage, struct bytes name, struct sql_entry *ret)
 {
     struct out key = key_of(name);
     struct bytes value;
@@ -63,6 +63,7 @@ static bool visit_entry(void *context, struct bytes key, struct bytes value, uin
     struct sql_entry entry;
     if (!read_entry(value, &entry))
         return true;
+    sql_entry_parse(&entry);
     bool continues = visit->each(visit->context, &entry);
     sql_entry_done(&entry);
     return continues;
@@ -99,11 +100,6 @@ void catalog_delete(struct write_batch *writes, struct bytes name)
 }
 
 /* ---- for the executor of statements ---------------------------------------------------------- */
-
-static bool find(void *storage, struct bytes name, struct sql_entry *ret)
-{
-    return catalog_find(storage, name, ret);
-}
 
 static bool has_topic(void *storage, struct bytes name)
 {

@@ -46,15 +46,6 @@ static void topic_ready(struct operation *operation)
     operation_store_entry(operation, query_stored);
 }
 
-static bool is_declared(const struct sql_service *service, struct bytes name)
-{
-    struct sql_entry entry;
-    bool found = catalog_find(service->broker->storage, name, &entry);
-    if (found)
-        sql_entry_done(&entry);
-    return found;
-}
-
 /* Return the name of the processor: that of the stream or table, if a processor can have it. */
 static char *processor_name(
     const struct operation *operation, const struct sql_statement *statement)
@@ -71,40 +62,48 @@ static char *processor_name(
 static void start(struct operation *operation, const struct sql_statement *statement)
 {
     char *like = sql_catalog_first_topic(&operation->service->catalog, statement->query);
-    if (statement->kind == STATEMENT_INSERT && is_declared(operation->service, statement->name))
+    struct sql_entry target = { 0 };
+    if (statement->kind == STATEMENT_INSERT &&
+        sql_catalog_find(&operation->service->catalog, statement->name, &target))
         topic_ready(operation); /* the target topic already exists */
     else
         operation_create_topic(
             operation, statement, like ? bytes_text(like) : bytes_of(NULL, 0), topic_ready);
+    sql_entry_done(&target);
     mem_free(like);
 }
 
 /* Keep the name of the processor and the topic of the query that is replaced. */
 static void keep_processor_and_topic(struct operation *operation, const struct sql_entry *old)
 {
-    char *declaration = operation->entry.declaration;
+    struct sql_entry *entry = &operation->entry;
+    sql_entry_parse(entry);
+    CHECK(entry->statement); /* the worker has checked it */
+    struct bytes topic = declaration_topic(entry->statement);
     mem_free(operation->topic);
-    mem_free(operation->entry.processor);
-    operation->topic = declaration_topic(operation->entry.query);
-    operation->entry.processor = mem_strdup(old->processor);
-    operation->entry.declaration =
-        declaration_rename(declaration, operation->entry.name, operation->topic);
-    mem_free(declaration);
+    mem_free(entry->processor);
+    operation->topic = mem_strndup((const char *)topic.data, topic.len);
+    entry->processor = mem_strdup(old->processor);
+    declaration_rename(&entry->declaration, bytes_text(entry->name), topic);
 }
 
-static void begin(struct sql_service *service, struct sql_call *call,
-    const struct sql_statement *statement, const char *text, struct bytes declaration)
+void sql_create_query(struct sql_service *service, struct sql_call *call)
 {
+    const struct sql_statement *statement = call->execution->statement;
+    const struct sql_reply *reply = &call->job->reply;
+    if (statement->kind == STATEMENT_CREATE_AS && !sql_check_name(service, call))
+        return;
     struct sql_entry old;
     struct operation *operation = operation_begin(service, call);
-    operation->entry.query = mem_strdup(text);
+    operation->entry.query = mem_strndup((const char *)reply->query.data, reply->query.len);
     operation->entry.processor = processor_name(operation, statement);
-    operation->entry.declaration = mem_strndup((const char *)declaration.data, declaration.len);
+    operation->entry.declaration =
+        mem_strndup((const char *)reply->declaration.data, reply->declaration.len);
     if (statement->kind == STATEMENT_INSERT) { /* an INSERT query gets its own catalog entry */
         mem_free(operation->entry.name);
         operation->entry.name = mem_strdup(operation->entry.processor);
     }
-    if (catalog_find(service->broker->storage, bytes_text(operation->entry.name), &old)) {
+    if (sql_catalog_find(&service->catalog, bytes_text(operation->entry.name), &old)) {
         operation->old_query = mem_strdup(old.query);
         operation->old_declaration = mem_strdup(old.declaration);
         if (*old.query && statement->kind == STATEMENT_CREATE_AS)
@@ -114,16 +113,4 @@ static void begin(struct sql_service *service, struct sql_call *call,
     (void)snprintf(operation->message, sizeof(operation->message), "Query %s is running.",
         operation->entry.name);
     start(operation, statement);
-}
-
-void sql_create_query(struct sql_service *service, struct sql_call *call)
-{
-    const struct sql_statement *statement = call->execution->statement;
-    const struct sql_reply *reply = &call->job->reply;
-    if (statement->kind == STATEMENT_CREATE_AS && !sql_check_name(service, call))
-        return;
-    char *text = mem_strndup((const char *)reply->query.data, reply->query.len);
-    begin(
-        service, call, statement, text, bytes_of(reply->declaration.data, reply->declaration.len));
-    mem_free(text);
 }

@@ -4,8 +4,6 @@
 
 #include "broker/sql/lists.h"
 #include "processors/engine/listing.h"
-#include "processors/sql/catalog/declaration.h"
-#include "processors/sql/language/dialect.h"
 #include "processors/sql/language/words.h"
 #include "protocol/base/mem.h"
 #include "protocol/formats/json/json.h"
@@ -71,10 +69,10 @@ static bool put_processor(void *context, const struct processors_info *info)
     return true;
 }
 
-static void put_query_text(struct out *out, const char *query)
+static void put_query_text(struct out *out, const struct sql_entry *entry)
 {
-    put_statement(out, "query", query);
-    out_printf(out, ",\"dialect\":%d", sql_is_dialect_7(bytes_text(query)) ? 7 : 8);
+    put_statement(out, "query", entry->query);
+    out_printf(out, ",\"dialect\":%d", entry->dialect_7 ? 7 : 8);
 }
 
 struct query_row {
@@ -91,7 +89,7 @@ static bool put_query(void *context, const struct processors_info *info)
     out_printf(row->out, ",\"records\":%" PRIu64 ",\"lag\":", info->records);
     out_printf(row->out, info->lag < 0 ? "null" : "%" PRId64, info->lag);
     put_text(row->out, "error", info->error);
-    put_query_text(row->out, row->entry->query);
+    put_query_text(row->out, row->entry);
     out_printf(row->out, ",\"late\":%" PRIu64 ",\"dropped\":%" PRIu64 ",\"dead\":%" PRIu64,
         info->late, info->dropped, info->dead);
     out_text(row->out, "}\n");
@@ -102,7 +100,7 @@ static bool put_query(void *context, const struct processors_info *info)
 struct entry_rows {
     const struct sql_service *service;
     struct out *out;
-    bool tables;
+    enum sql_entry_kind kind;
 };
 
 static bool put_entry_query(void *context, const struct sql_entry *entry)
@@ -116,7 +114,7 @@ static bool put_entry_query(void *context, const struct sql_entry *entry)
         return true;
     put_first(rows->out, "name", entry->name);
     put_text(rows->out, "state", entry->paused ? "PAUSED" : "STOPPED");
-    put_query_text(rows->out, entry->query);
+    put_query_text(rows->out, entry);
     out_text(rows->out, "}\n");
     return true;
 }
@@ -129,12 +127,11 @@ static bool put_relation(void *context, const struct sql_entry *entry)
     struct sql_script script;
     struct sql_error error = { 0 };
     struct out columns = { 0 };
-    if (!*entry->declaration)
+    if (entry->kind != rows->kind)
         return true;
     if (sql_script_read(&script, bytes_text(entry->declaration), &error) == 0 &&
         script.relation_count) {
         const struct sql_relation *relation = script.relations[0];
-        bool table = relation->kind == RELATION_TABLE;
         for (size_t i = 0; i < relation->column_count; i++) {
             out_text(&columns, i ? ", " : "");
             sql_name_write(&columns, relation->columns[i].name);
@@ -142,15 +139,12 @@ static bool put_relation(void *context, const struct sql_entry *entry)
             sql_type_write(&columns, relation->columns[i].type);
             out_text(&columns, relation->definitions[i].key ? " KEY" : "");
         }
-        if (table == rows->tables) {
-            put_first(rows->out, "name", entry->name);
-            out_text(rows->out, ",\"topic\":");
-            json_write_string(rows->out, relation->topic);
-            out_text(rows->out, ",\"columns\":");
-            json_write_string(rows->out,
-                bytes_of(columns.data ? columns.data : (const uint8_t *)"", columns.len));
-            out_text(rows->out, "}\n");
-        }
+        put_first(rows->out, "name", entry->name);
+        out_text(rows->out, ",\"topic\":");
+        json_write_string(rows->out, entry->topic);
+        out_text(rows->out, ",\"columns\":");
+        json_write_string(rows->out, bytes_or_empty(bytes_of(columns.data, columns.len)));
+        out_text(rows->out, "}\n");
     }
     out_done(&columns);
     sql_script_done(&script);
@@ -159,7 +153,7 @@ static bool put_relation(void *context, const struct sql_entry *entry)
 
 static bool put_view(void *out, const struct sql_entry *entry)
 {
-    if (!declaration_is_view(entry->declaration))
+    if (entry->kind != ENTRY_VIEW)
         return true;
     put_first(out, "name", entry->name);
     put_statement(out, "statement", entry->declaration);
@@ -182,7 +176,8 @@ static void put_function(void *context, const struct sql_function *function)
 int sql_service_list(void *context, struct bytes name, struct out *ret)
 {
     const struct sql_service *service = context;
-    struct entry_rows rows = { service, ret, word_equal(name, "tables") };
+    struct entry_rows rows = { service, ret,
+        word_equal(name, "tables") ? ENTRY_TABLE : ENTRY_STREAM };
     if (word_equal(name, "topics"))
         list_topics(service, ret);
     else if (word_equal(name, "processors"))

@@ -252,13 +252,10 @@ static void started(struct processors_load *load, int status)
 static bool make_script(
     struct operation *operation, struct sql_error *error, struct bytes *ret_start)
 {
-    struct arena arena;
     struct out script = { 0 };
-    arena_init(&arena, SQL_ARENA_MAX);
-    const struct sql_statement *statement =
-        sql_parse(&arena, bytes_text(operation->entry.query), error);
-    bool made =
-        statement && sql_catalog_declare(&operation->service->catalog, statement, &script, error);
+    sql_entry_parse(&operation->entry);
+    const struct sql_statement *statement = operation->entry.statement;
+    bool made = sql_catalog_script(&operation->service->catalog, &operation->entry, &script, error);
     if (made) {
         struct bytes start = sql_property(statement, "start"),
                      idle = sql_property(statement, "idle");
@@ -271,12 +268,10 @@ static bool make_script(
             memory.data ? (const char *)memory.data : "");
         if (idle.data && sql_interval_text(idle, &idle_ms))
             (void)snprintf(operation->idle, sizeof(operation->idle), "%lld", (long long)idle_ms);
-        out_printf(&script, "%s", operation->entry.query);
         mem_free(operation->script);
         operation->script = mem_strndup((const char *)script.data, script.len);
     }
     out_done(&script);
-    arena_done(&arena);
     return made;
 }
 

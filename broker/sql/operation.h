@@ -37,7 +37,8 @@ struct operation {
 /* Begin an operation on the stream or table that the statement names. */
 struct operation *operation_begin(struct sql_service *service, struct sql_call *call);
 struct operation *operation_create(struct sql_service *service, struct sql_call *call);
-/* Read the entry of operation->entry.name from the catalog. Returns false if there is none. */
+/* Read the entry of operation->entry.name from the catalog, and make its topic that of the
+ * operation. Returns false if there is none. */
 bool operation_take_entry(struct operation *operation);
 /* Free an operation without a response. */
 void operation_free(struct operation *operation);

@@ -54,21 +54,15 @@ static void renamed(struct operation *base)
 static void rename_entry(struct renaming *renaming)
 {
     struct operation *base = &renaming->base;
-    char *topic = declaration_topic(base->entry.declaration);
-    char *declaration = declaration_rename(base->entry.declaration, renaming->name, topic);
-    char *query = *base->entry.query ? declaration_rename(base->entry.query, renaming->name, topic)
-                                     : mem_strdup("");
-    mem_free(base->entry.declaration);
-    mem_free(base->entry.query);
-    base->entry.declaration = declaration;
-    base->entry.query = query;
+    declaration_rename(&base->entry.declaration, bytes_text(renaming->name), base->entry.topic);
+    if (*base->entry.query)
+        declaration_rename(&base->entry.query, bytes_text(renaming->name), base->entry.topic);
     (void)snprintf(base->message, sizeof(base->message), "%s is renamed to %s.", base->entry.name,
         renaming->name);
     char *before = base->entry.name;
     base->entry.name = mem_strdup(renaming->name);
     operation_move_entry(base, before, renamed);
     mem_free(before);
-    mem_free(topic);
 }
 
 /* ---- waiting --------------------------------------------------------------------------------- */
@@ -137,7 +131,6 @@ static bool take_old(struct renaming *renaming, struct sql_call *call)
         return true;
     }
     old->owner = renaming;
-    old->topic = declaration_topic(old->entry.declaration);
     if (!*old->entry.query)
         sql_call_fail(call, 409, "%s is not the result of a query; DROP it first", old->entry.name);
     else if (sql_check_unread(service, call, old->entry.name))
@@ -156,8 +149,8 @@ void sql_rename_statement(struct sql_service *service, struct sql_call *call)
     base->entry.name = mem_strndup((const char *)statement->name.data, statement->name.len);
     renaming->name = mem_strndup((const char *)statement->new_name.data, statement->new_name.len);
     bool ready = false;
-    if (!operation_take_entry(base) || !*base->entry.declaration ||
-        declaration_is_view(base->entry.declaration))
+    if (!operation_take_entry(base) || base->entry.kind == ENTRY_INSERT ||
+        base->entry.kind == ENTRY_VIEW)
         sql_call_fail(call, 404, "there is no stream or table %s", base->entry.name);
     else if (c_strcasecmp(base->entry.name, renaming->name) == 0)
         sql_call_fail(call, 400, "%s has this name already", base->entry.name);

@@ -23,10 +23,8 @@ struct operation *operation_begin(struct sql_service *service, struct sql_call *
 {
     const struct sql_statement *statement = call->execution->statement;
     struct operation *operation = operation_create(service, call);
-    struct bytes topic =
-        statement->topic.data ? statement->topic : sql_property(statement, "topic");
     operation->entry.name = copy_text(statement->name);
-    operation->topic = copy_text(topic.data ? topic : statement->name);
+    operation->topic = copy_text(declaration_topic(statement));
     operation->replace = statement->replace;
     return operation;
 }
@@ -34,11 +32,12 @@ struct operation *operation_begin(struct sql_service *service, struct sql_call *
 bool operation_take_entry(struct operation *operation)
 {
     struct sql_entry entry;
-    if (!catalog_find(
-            operation->service->broker->storage, bytes_text(operation->entry.name), &entry))
+    if (!sql_catalog_find(&operation->service->catalog, bytes_text(operation->entry.name), &entry))
         return false;
     sql_entry_done(&operation->entry);
     operation->entry = entry;
+    mem_free(operation->topic);
+    operation->topic = entry.topic.data ? copy_text(entry.topic) : NULL;
     return true;
 }
 
@@ -48,9 +47,9 @@ bool sql_check_name(struct sql_service *service, struct sql_call *call)
     struct sql_entry entry;
     int len = (int)statement->name.len;
     const char *name = (const char *)statement->name.data;
-    if (!catalog_find(service->broker->storage, statement->name, &entry))
+    if (!sql_catalog_find(&service->catalog, statement->name, &entry))
         return true;
-    bool has_query = *entry.query, is_view = declaration_is_view(entry.declaration);
+    bool has_query = *entry.query, is_view = entry.kind == ENTRY_VIEW;
     sql_entry_done(&entry);
     if (statement->if_exists)
         sql_call_say(call, "%.*s exists already.", len, name);
@@ -84,21 +83,15 @@ static void compare_name(void *context, const struct sql_from *from)
 static bool find_reader(void *context, const struct sql_entry *entry)
 {
     struct reader_search *search = context;
-    struct arena arena;
-    struct sql_error error = { 0 };
-    if (word_equal(search->name, entry->name) || (!*entry->query && !search->views))
+    if (!entry->statement || word_equal(search->name, entry->name))
         return true;
-    arena_init(&arena, SQL_ARENA_MAX);
-    const struct sql_statement *statement =
-        sql_parse(&arena, bytes_text(*entry->query ? entry->query : entry->declaration), &error);
-    if (statement && statement->query && search->views)
-        sql_each_name(statement->query, compare_name, search);
-    else if (statement && statement->query)
-        search->found = sql_catalog_reads(search->catalog, statement->query, search->name);
+    if (search->views)
+        sql_each_name(entry->statement->query, compare_name, search);
+    else if (entry->kind != ENTRY_VIEW)
+        search->found = sql_catalog_reads(search->catalog, entry->statement->query, search->name);
     if (search->found)
         sql_call_fail(search->call, 409, "the %s %s reads %.*s; DROP it first",
             *entry->query ? "query" : "view", entry->name, BYTES_ARG(search->name));
-    arena_done(&arena);
     return !search->found;
 }
 
@@ -175,7 +168,7 @@ static void drop(struct sql_service *service, struct sql_call *call)
                 statement->view ? "view" : "stream, table or query", operation->entry.name);
         return;
     }
-    if (statement->view != declaration_is_view(operation->entry.declaration)) {
+    if (statement->view != (operation->entry.kind == ENTRY_VIEW)) {
         operation_fail(operation, 400,
             statement->view ? "%s is no view" : "%s is a view: write DROP VIEW",
             operation->entry.name);
@@ -185,8 +178,6 @@ static void drop(struct sql_service *service, struct sql_call *call)
         operation_free(operation);
         return;
     }
-    mem_free(operation->topic);
-    operation->topic = declaration_topic(operation->entry.declaration);
     operation->delete_topic = statement->delete_topic;
     (void)snprintf(
         operation->message, sizeof(operation->message), "%s is dropped.", operation->entry.name);

@@ -104,7 +104,8 @@ int ask_read(struct bytes bytes, struct ask *ret)
     return kind > ASK_RELEASE ? -EBADMSG : cursor_end(&from);
 }
 
-_Static_assert(sizeof(struct sql_entry) == 5 * sizeof(char *), "a new member must be sent, too");
+_Static_assert(
+    offsetof(struct sql_entry, arena) == 5 * sizeof(char *), "a new member must be sent, too");
 
 void entry_write(const struct sql_entry *entry, struct out *out)
 {

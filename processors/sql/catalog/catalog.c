@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "processors/sql/catalog/declaration.h"
+#include "processors/sql/language/dialect.h"
 #include "processors/sql/language/eval.h"
 #include "processors/sql/language/names.h"
 #include "processors/sql/language/parse.h"
@@ -11,12 +12,45 @@
 #include "protocol/base/mem.h"
 #include "protocol/text/nearest.h"
 
+/* Parse a copy of a text, so that the entry's owner can change the text. */
+static const struct sql_statement *parse_copy(struct sql_entry *entry, const char *text)
+{
+    entry->error = (struct sql_error){ 0 };
+    if (!text || !*text)
+        return NULL;
+    return sql_parse(&entry->arena, sql_copy(&entry->arena, bytes_text(text)), &entry->error);
+}
+
+void sql_entry_parse(struct sql_entry *entry)
+{
+    arena_done(&entry->arena);
+    arena_init(&entry->arena, SQL_ARENA_MAX);
+    const struct sql_statement *declared = parse_copy(entry, entry->declaration);
+    bool view = declared && declared->kind == STATEMENT_CREATE_VIEW;
+    entry->kind = view                                          ? ENTRY_VIEW
+                  : !entry->declaration || !*entry->declaration ? ENTRY_INSERT
+                  : declared && declared->table                 ? ENTRY_TABLE
+                                                                : ENTRY_STREAM;
+    entry->topic = declared && !view ? declaration_topic(declared) : bytes_of(NULL, 0);
+    entry->dialect_7 = entry->query && sql_is_dialect_7(bytes_text(entry->query));
+    entry->statement = view ? declared : parse_copy(entry, entry->query);
+}
+
 void sql_entry_done(struct sql_entry *entry)
 {
+    arena_done(&entry->arena);
     mem_free(entry->name);
     mem_free(entry->declaration);
     mem_free(entry->query);
     mem_free(entry->processor);
+}
+
+bool sql_catalog_find(const struct sql_catalog *catalog, struct bytes name, struct sql_entry *ret)
+{
+    bool found = catalog->find(catalog->context, name, ret);
+    if (found)
+        sql_entry_parse(ret);
+    return found;
 }
 
 /* ---- the names that a statement reads, also through views ------------------------------------ */
@@ -35,24 +69,15 @@ struct reading {
 static void add_name(void *context, const struct sql_from *from)
 {
     struct reading *reading = context;
-    if (from->schema.len || reading->count > SQL_FROM_MAX) /* the binder refuses so many */
-        return;
+    if (from->schema.len || reading->count > SQL_FROM_MAX || reading->arena.used > SQL_TREE_MAX)
+        return; /* the binder refuses so many */
     for (size_t i = 0; i < reading->count; i++) {
         if (word_same(reading->names[i].name, from->name))
             return;
     }
-    *SQL_APPEND(&reading->arena, reading->names, reading->count) = (struct read_name){ from->name,
-        reading->view_place.end ? reading->view_place : from->place };
-}
-
-/* Parse the declaration of an entry. Returns NULL if it is not that of a view. */
-static const struct sql_statement *parse_view(struct arena *arena, const char *declaration)
-{
-    struct sql_error ignored = { 0 };
-    struct bytes text = bytes_text(declaration);
-    if (!declaration_is_view(declaration) || arena->used > SQL_TREE_MAX)
-        return NULL;
-    return sql_parse(arena, bytes_of(arena_copy(arena, text.data, text.len), text.len), &ignored);
+    *SQL_APPEND(&reading->arena, reading->names, reading->count) =
+        (struct read_name){ sql_copy(&reading->arena, from->name),
+            reading->view_place.end ? reading->view_place : from->place };
 }
 
 /* Find the names, and append their declarations to `script`, which may be NULL. The caller frees
@@ -65,13 +90,12 @@ static void read_names(struct reading *reading, const struct sql_catalog *catalo
     sql_each_name(query, add_name, reading);
     for (size_t i = 0; i < reading->count; i++) {
         struct sql_entry entry;
-        if (!catalog->find(catalog->context, reading->names[i].name, &entry))
+        if (!sql_catalog_find(catalog, reading->names[i].name, &entry))
             continue;
         reading->names[i].declared = true;
         reading->view_place = reading->names[i].place;
-        const struct sql_statement *view = parse_view(&reading->arena, entry.declaration);
-        if (view)
-            sql_each_name(view->query, add_name, reading);
+        if (entry.kind == ENTRY_VIEW)
+            sql_each_name(entry.statement->query, add_name, reading);
         if (script && script->len <= SQL_TEXT_MAX) /* a longer script is refused */
             out_printf(script, "%s;\n", entry.declaration);
         sql_entry_done(&entry);
@@ -99,23 +123,19 @@ static void keep_first(void *context, const struct sql_from *from)
 
 char *sql_catalog_first_topic(const struct sql_catalog *catalog, const struct sql_query *query)
 {
-    struct arena arena;
-    char *topic = NULL;
-    arena_init(&arena, SQL_ARENA_MAX);
+    struct sql_entry entry = { 0 }, next;
+    struct bytes name = { 0 };
     for (size_t i = 0; query && i < SQL_FROM_MAX; i++) {
-        struct bytes name = { 0 };
-        struct sql_entry entry;
         sql_each_name(query, keep_first, &name);
-        if (!name.data || !catalog->find(catalog->context, name, &entry)) {
-            topic = name.data ? mem_strndup((const char *)name.data, name.len) : NULL;
+        if (!name.data || !sql_catalog_find(catalog, name, &next))
             break;
-        }
-        const struct sql_statement *view = parse_view(&arena, entry.declaration);
-        query = view ? view->query : NULL;
-        topic = view ? NULL : declaration_topic(entry.declaration);
         sql_entry_done(&entry);
+        entry = next;
+        query = entry.kind == ENTRY_VIEW ? entry.statement->query : NULL;
+        name = entry.topic;
     }
-    arena_done(&arena);
+    char *topic = name.data ? mem_strndup((const char *)name.data, name.len) : NULL;
+    sql_entry_done(&entry);
     return topic;
 }
 
@@ -164,15 +184,13 @@ bool sql_catalog_declare(const struct sql_catalog *catalog, const struct sql_sta
     return !*error->text;
 }
 
-bool sql_catalog_script(const struct sql_catalog *catalog, const char *query, struct out *script,
-    struct sql_error *error)
+bool sql_catalog_script(const struct sql_catalog *catalog, const struct sql_entry *entry,
+    struct out *script, struct sql_error *error)
 {
-    struct arena arena;
-    arena_init(&arena, SQL_ARENA_MAX);
-    const struct sql_statement *statement = sql_parse(&arena, bytes_text(query), error);
-    bool made = statement && sql_catalog_declare(catalog, statement, script, error);
-    out_text(script, query);
-    arena_done(&arena);
+    if (!entry->statement)
+        *error = entry->error;
+    bool made = entry->statement && sql_catalog_declare(catalog, entry->statement, script, error);
+    out_text(script, entry->query);
     return made;
 }
 

@@ -5,31 +5,11 @@
 #include "processors/sql/language/relation.h"
 #include "protocol/base/mem.h"
 
-bool declaration_is_view(const char *text)
+struct bytes declaration_topic(const struct sql_statement *statement)
 {
-    struct arena arena;
-    struct sql_error ignored = { 0 };
-    arena_init(&arena, SQL_ARENA_MAX);
-    const struct sql_statement *statement = sql_parse(&arena, bytes_text(text), &ignored);
-    bool is_view = statement && statement->kind == STATEMENT_CREATE_VIEW;
-    arena_done(&arena);
-    return is_view;
-}
-
-char *declaration_topic(const char *text)
-{
-    struct arena arena;
-    struct sql_error ignored = { 0 };
-    char *topic = NULL;
-    arena_init(&arena, SQL_ARENA_MAX);
-    const struct sql_statement *statement = sql_parse(&arena, bytes_text(text), &ignored);
-    if (statement && statement->name.data) {
-        struct bytes named = sql_property(statement, "topic");
-        named = named.data ? named : statement->name;
-        topic = mem_strndup((const char *)named.data, named.len);
-    }
-    arena_done(&arena);
-    return topic;
+    struct bytes topic =
+        statement->topic.data ? statement->topic : sql_property(statement, "topic");
+    return topic.data ? topic : statement->name;
 }
 
 static const struct sql_property *topic_property(const struct sql_statement *statement)
@@ -43,7 +23,7 @@ static const struct sql_property *topic_property(const struct sql_statement *sta
 
 /* Append the rest of a statement after its name, with this topic. */
 static void write_rest(
-    struct out *out, const struct sql_statement *statement, const char *text, const char *topic)
+    struct out *out, const struct sql_statement *statement, const char *text, struct bytes topic)
 {
     const struct sql_property *named = topic_property(statement);
     size_t at = statement->name_place.end;
@@ -53,25 +33,25 @@ static void write_rest(
                                                           : statement->place.end;
     out_bytes(out, text + at, end - at);
     out_text(out, statement->property_count ? "topic = " : " WITH (topic = ");
-    sql_literal_write(out, bytes_text(topic));
+    sql_literal_write(out, topic);
     if (!named)
         out_text(out, statement->property_count ? ", " : ")");
     out_text(out, text + (named ? named->place.end : end));
 }
 
-char *declaration_rename(const char *text, const char *name, const char *topic)
+void declaration_rename(char **text, struct bytes name, struct bytes topic)
 {
     struct arena arena;
     struct sql_error ignored = { 0 };
     struct out out = { 0 };
     arena_init(&arena, SQL_ARENA_MAX);
-    const struct sql_statement *statement = sql_parse(&arena, bytes_text(text), &ignored);
+    const struct sql_statement *statement = sql_parse(&arena, bytes_text(*text), &ignored);
     CHECK(statement); /* the catalog has only valid statements */
-    out_bytes(&out, text, statement->name_place.at);
-    sql_name_write(&out, bytes_text(name));
-    write_rest(&out, statement, text, topic);
-    char *result = mem_strndup((const char *)out.data, out.len);
+    out_bytes(&out, *text, statement->name_place.at);
+    sql_name_write(&out, name);
+    write_rest(&out, statement, *text, topic);
+    mem_free(*text);
+    *text = mem_strndup((const char *)out.data, out.len);
     out_done(&out);
     arena_done(&arena);
-    return result;
 }

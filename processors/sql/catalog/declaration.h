@@ -1,15 +1,13 @@
 /* declaration.h - reads and changes the text of a declaration in the catalog. */
-#ifndef BROKER_SQL_DECLARATION_H
-#define BROKER_SQL_DECLARATION_H
+#ifndef PROCESSORS_SQL_CATALOG_DECLARATION_H
+#define PROCESSORS_SQL_CATALOG_DECLARATION_H
 
-#include "protocol/base/bytes.h"
+#include "processors/sql/language/syntax.h"
 
-bool declaration_is_view(const char *text);
-/* Return the topic of a CREATE statement, which defaults to the declared name. Returns NULL if the
- * text is not valid. The caller frees the result with mem_free. */
-char *declaration_topic(const char *text);
-/* Return a copy of the valid CREATE statement `text` with a new name and topic. The caller frees it
- * with mem_free. */
-char *declaration_rename(const char *text, const char *name, const char *topic);
+/* Return the topic of a statement, which defaults to the name that it declares. */
+struct bytes declaration_topic(const struct sql_statement *statement);
+/* Replace the valid CREATE statement *text, which is freed with mem_free, by one with this name and
+ * topic. */
+void declaration_rename(char **text, struct bytes name, struct bytes topic);
 
 #endif

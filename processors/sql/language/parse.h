@@ -39,6 +39,8 @@ struct sql_parser {
 
 /* Return zeroed memory in the arena. The callers keep the tree below SQL_TREE_MAX. */
 void *sql_new(struct arena *arena, size_t size) __attribute__((returns_nonnull));
+/* Return a copy in the arena, which is never null. */
+struct bytes sql_copy(struct arena *arena, struct bytes text);
 /* Append an element to an array in the arena. `count` must be the number of its elements. */
 void *sql_grown(struct arena *arena, void *array, size_t count, size_t element_size);
 #define SQL_APPEND(arena, array, count)                                                            \

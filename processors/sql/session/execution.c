@@ -179,12 +179,10 @@ static void fail_topic(struct sql_execution *execution, int result)
 /* Prepare to fetch the columns. The topic must exist, unless a registry supplies the schema. */
 static void resolve_topic(struct sql_execution *execution, const struct sql_catalog *catalog)
 {
-    const struct sql_statement *statement = execution->statement;
     struct bytes topic =
-        execution->topic.data ? execution->topic : sql_property(statement, "topic");
+        execution->topic.data ? execution->topic : declaration_topic(execution->statement);
     execution->state = EXECUTION_FETCH;
-    execution->has_topic =
-        catalog->has_topic(catalog->context, topic.data ? topic : statement->name);
+    execution->has_topic = catalog->has_topic(catalog->context, topic);
     if (execution->topic.data && !execution->has_topic)
         fail_topic(execution, -ENOENT);
 }
@@ -220,7 +218,7 @@ static void resolve_describe(struct sql_execution *execution, const struct sql_c
 {
     const struct sql_statement *statement = execution->statement;
     struct sql_entry entry;
-    if (statement->topic.data || !catalog->find(catalog->context, statement->name, &entry)) {
+    if (statement->topic.data || !sql_catalog_find(catalog, statement->name, &entry)) {
         execution->topic = statement->topic.data ? statement->topic : statement->name;
         execution->inferred = true;
         resolve_topic(execution, catalog);
@@ -228,11 +226,11 @@ static void resolve_describe(struct sql_execution *execution, const struct sql_c
     }
     execution->state = EXECUTION_ANSWERED;
     url_passwords_hide(entry.query);
-    if (declaration_is_view(entry.declaration))
+    if (entry.kind == ENTRY_VIEW)
         describe_view(execution, catalog, entry.declaration);
-    else if (*entry.declaration)
+    else if (entry.kind != ENTRY_INSERT)
         describe(execution, bytes_text(entry.declaration));
-    if (*entry.declaration && *entry.query)
+    if (entry.kind != ENTRY_INSERT && *entry.query)
         out_printf(&execution->message, "\nQuery: %s", entry.query);
     else if (*entry.query)
         out_printf(&execution->message, "Query %s: %s", entry.name, entry.query);

@@ -23,13 +23,12 @@ bool sql_replaces_dialect_7(
 {
     struct sql_entry entry;
     char *insert = statement->kind == STATEMENT_INSERT ? sql_insert_name(text) : NULL;
-    bool found =
-        (insert || statement->replace) &&
-        catalog->find(catalog->context, insert ? bytes_text(insert) : statement->name, &entry);
+    bool found = (insert || statement->replace) &&
+                 sql_catalog_find(catalog, insert ? bytes_text(insert) : statement->name, &entry);
     mem_free(insert);
     if (!found)
         return false;
-    bool old = sql_is_dialect_7(bytes_text(entry.query));
+    bool old = entry.dialect_7;
     sql_entry_done(&entry);
     return old;
 }
@@ -38,20 +37,13 @@ char *sql_replace_text(
     const struct sql_catalog *catalog, const struct sql_statement *statement, struct bytes text)
 {
     struct sql_entry entry;
-    char *topic = NULL, *result = mem_strndup((const char *)text.data, text.len);
-    if (!sql_property(statement, "topic").data &&
-        catalog->find(catalog->context, statement->name, &entry)) {
-        topic = *entry.query ? declaration_topic(entry.declaration) : NULL;
-        sql_entry_done(&entry);
-    }
-    if (topic && !bytes_equal_text(statement->name, topic)) {
-        char *name = mem_strndup((const char *)statement->name.data, statement->name.len);
-        char *with_topic = declaration_rename(result, name, topic);
-        mem_free(name);
-        mem_free(result);
-        result = with_topic;
-    }
-    mem_free(topic);
+    char *result = mem_strndup((const char *)text.data, text.len);
+    if (sql_property(statement, "topic").data ||
+        !sql_catalog_find(catalog, statement->name, &entry))
+        return result;
+    if (*entry.query && entry.topic.data && !bytes_equal(statement->name, entry.topic))
+        declaration_rename(&result, statement->name, entry.topic);
+    sql_entry_done(&entry);
     return result;
 }
 
@@ -60,15 +52,18 @@ int sql_replace_check(const struct sql_catalog *catalog, struct bytes name, cons
 {
     struct sql_entry entry;
     struct out before = { 0 }, after = { 0 };
-    if (!catalog->find(catalog->context, name, &entry))
+    if (!sql_catalog_find(catalog, name, &entry))
         return -ENOENT;
+    struct sql_entry changed = { .query = mem_strdup(text) };
+    sql_entry_parse(&changed);
     int r = *entry.query ? -EINVAL : -ENOENT;
-    if (*entry.query && sql_catalog_script(catalog, entry.query, &before, error) &&
-        sql_catalog_script(catalog, text, &after, error))
+    if (*entry.query && sql_catalog_script(catalog, &entry, &before, error) &&
+        sql_catalog_script(catalog, &changed, &after, error))
         r = sql_module_check_change(
             bytes_of(before.data, before.len), bytes_of(after.data, after.len), refusal, error);
     out_done(&before);
     out_done(&after);
+    sql_entry_done(&changed);
     sql_entry_done(&entry);
     return r;
 }

@@ -37,8 +37,10 @@ static bool find_entry(void *context, struct bytes name, struct sql_entry *ret)
 {
     const struct declaration *found = find(context, name);
     if (found)
-        *ret = (struct sql_entry){ mem_strdup(found->name), mem_strdup(found->text), mem_strdup(""),
-            mem_strdup(""), false };
+        *ret = (struct sql_entry){ .name = mem_strdup(found->name),
+            .declaration = mem_strdup(found->text),
+            .query = mem_strdup(""),
+            .processor = mem_strdup("") };
     return found;
 }
 

@@ -25,6 +25,13 @@ bool sql_tree_full(const struct arena *arena, struct sql_place place, struct sql
     return full;
 }
 
+struct bytes sql_copy(struct arena *arena, struct bytes text)
+{
+    if (!text.len)
+        return bytes_text("");
+    return bytes_of(memcpy(sql_new(arena, text.len), text.data, text.len), text.len);
+}
+
 void *sql_grown(struct arena *arena, void *array, size_t count, size_t element_size)
 {
     if (count && (count & (count - 1))) /* the capacity is a power of two */
