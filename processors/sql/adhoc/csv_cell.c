@@ -5,6 +5,7 @@
 
 #include "processors/sql/language/eval.h"
 #include "processors/sql/language/words.h"
+#include "processors/sql/time/calendar.h"
 #include "protocol/text/c_locale.h"
 #include "protocol/text/trim.h"
 
@@ -134,8 +135,6 @@ struct part {
 
 static bool take_part(struct bytes *text, struct part *ret)
 {
-    static const char *const months[] = { "january", "february", "march", "april", "may", "june",
-        "july", "august", "september", "october", "november", "december" };
     struct bytes digits = take_all(text, c_isdigit);
     *ret = (struct part){ 0, digits.len };
     for (size_t i = 0; i < digits.len && i < 4; i++)
@@ -143,9 +142,10 @@ static bool take_part(struct bytes *text, struct part *ret)
     if (digits.len)
         return digits.len <= 4 && digits.len != 3;
     struct bytes name = take_all(text, c_isalpha);
-    for (size_t i = 0; name.len >= 3 && i < ARRAY_COUNT(months); i++) {
-        if (name.len <= strlen(months[i]) && word_same(name, bytes_of(months[i], name.len)))
-            ret->value = (int)i + 1;
+    for (int month = 1; name.len >= 3 && month <= 12; month++) {
+        const char *whole = calendar_month_name(month);
+        if (name.len <= strlen(whole) && word_same(name, bytes_of(whole, name.len)))
+            ret->value = month;
     }
     return ret->value;
 }

@@ -98,6 +98,9 @@ void bind_aggregate(
     struct sql_binder *binder, struct sql_expr *expr, const struct sql_function *first);
 /* Choose the function of a call whose arguments are bound. */
 void bind_function(struct sql_binder *binder, struct sql_expr *expr);
+/* Return the call of an operator on two bound expressions, for the steps after the binder. */
+struct sql_expr *bind_operator(struct arena *arena, const char *name, struct sql_expr *a,
+    struct sql_expr *b, struct sql_error *error);
 struct sql_type bind_array_of(struct sql_binder *binder, struct sql_type element);
 /* Bind a call with OVER. If it is an aggregate, that part is bound already. */
 void bind_over(struct sql_binder *binder, struct sql_expr *expr);

@@ -138,6 +138,6 @@ void sql_rename_duplicates(struct arena *arena, struct sql_column *columns, size
             (void)snprintf(
                 text, sizeof(text), "%.*s_%zu", len, (const char *)name.data, ++numbers[first]);
         while (has_name(columns, count, bytes_text(text)));
-        columns[i].name = bytes_of(arena_copy(arena, text, strlen(text)), strlen(text));
+        columns[i].name = sql_copy(arena, bytes_text(text));
     }
 }

@@ -8,6 +8,7 @@
 
 #include "processors/sql/language/token.h"
 #include "processors/sql/language/type.h"
+#include "processors/sql/language/words.h"
 
 struct sql_query;
 struct sql_from;
@@ -140,6 +141,13 @@ struct sql_expr {
     struct sql_value (*run)(const struct sql_expr *expr, struct sql_frame *frame);
     void *data; /* what `run` has prepared, such as a compiled regular expression */
 };
+
+/* Return whether an expression calls the function or operator `name` with `count` arguments. */
+static inline bool sql_is_call(const struct sql_expr *expr, const char *name, size_t count)
+{
+    return expr->kind == EXPR_CALL && expr->arg_count == count && expr->name_count &&
+           word_equal(expr->names[0], name);
+}
 
 /* ---- queries --------------------------------------------------------------------------------- */
 

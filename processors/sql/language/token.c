@@ -9,17 +9,22 @@
 #include "protocol/text/c_locale.h"
 #include "protocol/text/url_passwords.h"
 
-void sql_fail(struct sql_error *error, uint32_t at, uint32_t end, const char *format, ...)
+void sql_vfail(struct sql_error *error, uint32_t at, uint32_t end, const char *format, va_list args)
 {
-    va_list args;
     if (*error->text)
         return;
-    va_start(args, format);
     (void)vsnprintf(error->text, sizeof(error->text), format, args);
-    va_end(args);
     url_passwords_hide(error->text);
     error->at = at;
     error->end = end;
+}
+
+void sql_fail(struct sql_error *error, uint32_t at, uint32_t end, const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    sql_vfail(error, at, end, format, args);
+    va_end(args);
 }
 
 /* Copy a part of a text without the passwords of URLs. The caller frees it with mem_free. */

@@ -6,6 +6,7 @@
 #ifndef SQL_TOKEN_H
 #define SQL_TOKEN_H
 
+#include <stdarg.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -26,6 +27,8 @@ struct sql_error {
 /* Set the error, unless there is one already. */
 void sql_fail(struct sql_error *error, uint32_t at, uint32_t end, const char *format, ...)
     PRINTF_LIKE(4, 5);
+void sql_vfail(struct sql_error *error, uint32_t at, uint32_t end, const char *format, va_list args)
+    PRINTF_LIKE(4, 0);
 /* Append the error text for the user, followed by the source line with a mark under the error. */
 void sql_error_write(struct out *out, const struct sql_error *error, struct bytes text);
 

@@ -101,24 +101,6 @@ static void move_window(struct arena *arena, const struct sql_from *from, struct
         replace_columns(to->window.partition[i], from, inner);
 }
 
-/* Combine two conditions with AND. */
-static struct sql_expr *both(
-    struct sql_script *script, struct sql_expr *a, struct sql_expr *b, struct sql_error *error)
-{
-    struct sql_binder binder = {
-        .arena = &script->arena, .prepared = &script->prepared, .error = error
-    };
-    if (!a || !b)
-        return a ? a : b;
-    struct sql_expr *call = sql_new(&script->arena, sizeof(*call));
-    *call = (struct sql_expr){ .kind = EXPR_CALL, .place = a->place, .bound = true };
-    *SQL_APPEND(&script->arena, call->names, call->name_count) = bytes_text("and");
-    *SQL_APPEND(&script->arena, call->args, call->arg_count) = a;
-    *SQL_APPEND(&script->arena, call->args, call->arg_count) = b;
-    bind_function(&binder, call);
-    return call;
-}
-
 void live_flatten(struct sql_script *script, struct sql_query *query, struct sql_error *error)
 {
     struct sql_from *from = query->from;
@@ -140,5 +122,8 @@ void live_flatten(struct sql_script *script, struct sql_query *query, struct sql
         last = last->next;
     last->next = from->next;
     query->from = inner->from;
-    query->where = both(script, inner->where, query->where, error);
+    if (inner->where && query->where)
+        query->where = bind_operator(&script->arena, "and", inner->where, query->where, error);
+    else if (inner->where)
+        query->where = inner->where;
 }

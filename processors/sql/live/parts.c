@@ -23,11 +23,11 @@ static bool uses(const struct sql_expr *expr, const struct sql_from *from)
 bool live_find_equal(struct arena *arena, struct live_part *part, struct sql_expr *on)
 {
     const struct sql_from *from = part->from;
-    if (on->kind == EXPR_CALL && bytes_equal_text(on->names[0], "and")) {
+    if (sql_is_call(on, "and", 2)) {
         bool first = live_find_equal(arena, part, on->args[0]);
         return live_find_equal(arena, part, on->args[1]) && first;
     }
-    if (on->kind != EXPR_CALL || !bytes_equal_text(on->names[0], "="))
+    if (!sql_is_call(on, "=", 2))
         return false;
     for (size_t side = 0; side < 2; side++) {
         struct sql_expr *own = on->args[side], *other = on->args[1 - side];
@@ -76,7 +76,7 @@ static bool uses_others(const struct sql_expr *expr, const struct sql_from *from
 /* Find the conditions that use only one relation. */
 static void find_filters(struct arena *arena, struct live_part *part, struct sql_expr *where)
 {
-    if (where->kind == EXPR_CALL && bytes_equal_text(where->names[0], "and")) {
+    if (sql_is_call(where, "and", 2)) {
         find_filters(arena, part, where->args[0]);
         find_filters(arena, part, where->args[1]);
     } else if (!uses_others(where, part->from)) {

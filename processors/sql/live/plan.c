@@ -2,7 +2,6 @@
 #include "processors/sql/live/plan.h"
 
 #include <stdarg.h>
-#include <stdio.h>
 
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/window.h"
@@ -19,12 +18,10 @@ struct planner {
 PRINTF_LIKE(3, 4)
 static bool refuse(struct planner *planner, struct sql_place place, const char *format, ...)
 {
-    char text[SQL_ERROR_SIZE];
     va_list args;
     va_start(args, format);
-    (void)vsnprintf(text, sizeof(text), format, args);
+    sql_vfail(planner->error, place.at, place.end, format, args);
     va_end(args);
-    sql_fail(planner->error, place.at, place.end, "%s", text);
     return false;
 }
 

@@ -153,8 +153,7 @@ int sql_script_read(struct sql_script *script, struct bytes text, struct sql_err
         sql_fail(error, 0, 0, "the script is longer than %d bytes", SQL_TEXT_MAX);
         return -EINVAL;
     }
-    script->text =
-        bytes_of(text.len ? arena_copy(&script->arena, text.data, text.len) : "", text.len);
+    script->text = sql_copy(&script->arena, text);
     for (size_t at = 0, end, count = 0; at < text.len && !*error->text; at = end, count++) {
         bool complete;
         struct bytes rest = bytes_of(script->text.data + at, text.len - at);

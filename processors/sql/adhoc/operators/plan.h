@@ -85,8 +85,6 @@ struct sql_expr *plan_call(
     struct executor *executor, const char *name, struct sql_expr *a, struct sql_expr *b);
 /* Make an expression for a VALUE_INT plus a constant. The sum is limited to 64 bits. */
 struct sql_expr *plan_shifted(struct executor *executor, struct sql_expr *expr, int64_t shift);
-/* Return whether an expression is the call of an operator with `count` arguments. */
-bool is_operator(const struct sql_expr *expr, const char *name, size_t count);
 /* Add the operands of a chain of "and" or of "or" to a list. `expr` may be NULL. */
 void plan_split(
     struct executor *executor, const struct sql_expr *expr, const char *name, struct exprs *list);

@@ -8,16 +8,10 @@
 #include "processors/sql/adhoc/operators/plan.h"
 #include "processors/sql/language/parse.h"
 
-bool is_operator(const struct sql_expr *expr, const char *name, size_t count)
-{
-    return expr->kind == EXPR_CALL && expr->arg_count == count && expr->name_count &&
-           bytes_equal_text(expr->names[0], name);
-}
-
 void plan_split(
     struct executor *executor, const struct sql_expr *expr, const char *name, struct exprs *list)
 {
-    if (expr && is_operator(expr, name, 2)) {
+    if (expr && sql_is_call(expr, name, 2)) {
         plan_split(executor, expr->args[0], name, list);
         plan_split(executor, expr->args[1], name, list);
     } else if (expr) {

@@ -74,7 +74,7 @@ static struct exprs conditions_of(const struct joining *joining, const struct sq
     plan_split(joining->executor, condition, "and", &conditions);
     for (size_t i = 0, count = conditions.count; i < count; i++) {
         struct needs needs = plan_needs(joining->select, conditions.items[i]);
-        if (is_operator(conditions.items[i], "or", 2) &&
+        if (sql_is_call(conditions.items[i], "or", 2) &&
             __builtin_popcountll(needs.relations) + needs.outer > 1)
             add_factors(joining->executor, conditions.items[i], &conditions);
     }

@@ -87,9 +87,9 @@ static bool add_equality(struct terms *terms, const struct sql_expr *condition)
     struct join_lookup *lookup = &terms->lookup;
     struct join_term term;
     bool nulls_match =
-        is_operator(condition, "not", 1) && is_operator(condition->args[0], "is distinct", 2);
+        sql_is_call(condition, "not", 1) && sql_is_call(condition->args[0], "is distinct", 2);
     bool equal =
-        is_operator(condition, "=", 2) || (condition->kind == EXPR_IN && condition->arg_count == 2);
+        sql_is_call(condition, "=", 2) || (condition->kind == EXPR_IN && condition->arg_count == 2);
     if ((!equal && !nulls_match) ||
         split_comparison(terms, equal ? condition : condition->args[0], &term) < 0)
         return false;
@@ -110,7 +110,7 @@ static void add_term(struct terms *terms, struct join_term term, bool low)
 /* Return the value of a whole number or an interval that is constant, also with a minus sign. */
 static bool constant_of(const struct sql_expr *expr, int64_t *ret)
 {
-    bool negated = is_operator(expr, "-", 1);
+    bool negated = sql_is_call(expr, "-", 1);
     expr = negated ? expr->args[0] : expr;
     if (expr->kind != EXPR_LITERAL || expr->constant.tag != VALUE_INT ||
         expr->constant.i == INT64_MIN)
@@ -124,7 +124,7 @@ static void add_difference(
     struct terms *terms, const struct sql_expr *difference, int64_t limit, bool least)
 {
     struct join_term term;
-    if (!is_operator(difference, "-", 2))
+    if (!sql_is_call(difference, "-", 2))
         return;
     enum sql_kind kind = (enum sql_kind)difference->args[0]->type.kind;
     int stored = split_comparison(terms, difference, &term);
@@ -144,7 +144,7 @@ static void add_band(struct terms *terms, const struct sql_expr *comparison, boo
         return;
     const struct sql_expr *value = comparison->args[at];
     bool least = greater == !at;
-    if (value->kind != EXPR_CALL || value->arg_count != 1 || !word_equal(value->names[0], "abs")) {
+    if (!sql_is_call(value, "abs", 1)) {
         add_difference(terms, value, limit, least);
     } else if (!least) {
         add_difference(terms, value->args[0], limit, false);
@@ -155,8 +155,8 @@ static void add_band(struct terms *terms, const struct sql_expr *comparison, boo
 static void add_bound(struct terms *terms, const struct sql_expr *condition)
 {
     struct join_term term;
-    bool strict = is_operator(condition, "<", 2) || is_operator(condition, ">", 2);
-    if (!strict && !is_operator(condition, "<=", 2) && !is_operator(condition, ">=", 2))
+    bool strict = sql_is_call(condition, "<", 2) || sql_is_call(condition, ">", 2);
+    if (!strict && !sql_is_call(condition, "<=", 2) && !sql_is_call(condition, ">=", 2))
         return;
     bool greater = condition->names[0].data[0] == '>';
     int stored = split_comparison(terms, condition, &term);

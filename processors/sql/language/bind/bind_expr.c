@@ -219,6 +219,18 @@ struct sql_expr *bind_new_call(
     return call;
 }
 
+struct sql_expr *bind_operator(struct arena *arena, const char *name, struct sql_expr *a,
+    struct sql_expr *b, struct sql_error *error)
+{
+    struct sql_prepared none = { 0 }; /* operators prepare nothing */
+    struct sql_binder binder = { .arena = arena, .prepared = &none, .error = error };
+    struct sql_expr *args[] = { a, b };
+    struct sql_expr *call = bind_new_expr(&binder, EXPR_CALL, name, args, 2);
+    call->bound = true;
+    bind_function(&binder, call);
+    return call;
+}
+
 /* ---- comparison ------------------------------------------------------------------------------ */
 
 static bool equal_lists(

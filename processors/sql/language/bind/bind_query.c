@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <stdarg.h>
-#include <stdio.h>
 
 #include "processors/sql/language/bind/bind_scope.h"
 #include "processors/sql/language/parse.h"
@@ -11,12 +10,10 @@
 
 void bind_fail(struct sql_binder *binder, struct sql_place place, const char *format, ...)
 {
-    char text[SQL_ERROR_SIZE];
     va_list args;
     va_start(args, format);
-    (void)vsnprintf(text, sizeof(text), format, args);
+    sql_vfail(binder->error, place.at, place.end, format, args);
     va_end(args);
-    sql_fail(binder->error, place.at, place.end, "%s", text);
 }
 
 bool bind_steps(struct sql_binder *binder, size_t count, struct sql_place place)

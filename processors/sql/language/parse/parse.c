@@ -2,7 +2,6 @@
 #include "processors/sql/language/parse.h"
 
 #include <stdarg.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "processors/sql/language/nested.h"
@@ -46,12 +45,10 @@ void *sql_grown(struct arena *arena, void *array, size_t count, size_t element_s
 
 void parse_fail(struct sql_parser *parser, const char *format, ...)
 {
-    char text[SQL_ERROR_SIZE];
     va_list args;
     va_start(args, format);
-    (void)vsnprintf(text, sizeof(text), format, args);
+    sql_vfail(parser->error, parser->token->at, parser->token->end, format, args);
     va_end(args);
-    sql_fail(parser->error, parser->token->at, parser->token->end, "%s", text);
     parser->token = parser->last;
 }
 

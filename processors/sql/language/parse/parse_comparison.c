@@ -78,7 +78,7 @@ static void rewind_to(struct sql_parser *parser, const struct sql_token *token)
 static struct bytes column_name(struct sql_parser *parser, size_t index)
 {
     char *text = mem_printf("(column %zu)", index + 1);
-    struct bytes name = bytes_of(arena_copy(parser->arena, text, strlen(text)), strlen(text));
+    struct bytes name = sql_copy(parser->arena, bytes_text(text));
     mem_free(text);
     return name;
 }

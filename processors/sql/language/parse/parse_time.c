@@ -2,6 +2,7 @@
 #include "processors/sql/language/parse/parse_time.h"
 
 #include "processors/sql/language/convert_time.h"
+#include "processors/sql/language/parse/parse_nodes.h"
 #include "processors/sql/language/words.h"
 #include "processors/sql/time/calendar.h"
 #include "processors/sql/time/interval.h"
@@ -19,18 +20,6 @@ static bool is_any_of(struct bytes word, const char *const *words)
     while (*words && !word_equal(word, *words))
         words++;
     return *words;
-}
-
-/* Return a node that ends with the token before. */
-static struct sql_expr *new_node(
-    struct sql_parser *parser, enum sql_expr_kind kind, uint32_t at, enum sql_kind type)
-{
-    struct sql_expr *expr = sql_new(parser->arena, sizeof(*expr));
-    expr->kind = kind;
-    expr->place = (struct sql_place){ at, parser->token[-1].end };
-    expr->type = sql_type_of(type);
-    parser->nodes++;
-    return expr;
 }
 
 /* ---- intervals ------------------------------------------------------------------------------- */
@@ -173,10 +162,8 @@ int64_t parse_signed_interval(struct sql_parser *parser)
 
 static struct sql_expr *interval_node(struct sql_parser *parser, uint32_t at, struct interval value)
 {
-    struct sql_expr *expr = new_node(
-        parser, EXPR_LITERAL, at, value.unit == INTERVAL_MONTHS ? SQL_MONTHS : SQL_INTERVAL);
-    expr->constant = value_int(value.count);
-    return expr;
+    enum sql_kind kind = value.unit == INTERVAL_MONTHS ? SQL_MONTHS : SQL_INTERVAL;
+    return literal(parser, at, kind, value_int(value.count));
 }
 
 /* Parse (n) DAY, which is n times one day. */
@@ -189,10 +176,8 @@ static struct sql_expr *parse_computed_interval(struct sql_parser *parser, uint3
     const char *fault = interval_add(&one, bytes_text("1"), take_unit(parser));
     if (fault)
         parse_fail(parser, "%s", fault);
-    struct sql_expr *call = new_node(parser, EXPR_CALL, at, SQL_NULL);
-    *SQL_APPEND(parser->arena, call->names, call->name_count) = bytes_text("*");
-    *SQL_APPEND(parser->arena, call->args, call->arg_count) = count;
-    *SQL_APPEND(parser->arena, call->args, call->arg_count) = interval_node(parser, at, one);
+    struct sql_expr *call = new_call(parser, "*", count, interval_node(parser, at, one));
+    call->place.at = at;
     return call;
 }
 
@@ -253,11 +238,9 @@ static struct sql_expr *parse_typed_text(struct sql_parser *parser, uint32_t at,
     struct sql_value value = value_text(text.data, text.len);
     if (parser->dialect_7) {
         parser->token++;
-        struct sql_expr *arg = new_node(parser, EXPR_LITERAL, at, SQL_VARCHAR);
-        struct sql_expr *cast =
-            new_node(parser, EXPR_CAST, at, kind == SQL_DATE ? SQL_TIMESTAMP : kind);
-        arg->constant = value;
-        *SQL_APPEND(parser->arena, cast->args, cast->arg_count) = arg;
+        struct sql_expr *cast = new_expr(parser, EXPR_CAST, at);
+        cast->type = sql_type_of(kind == SQL_DATE ? SQL_TIMESTAMP : kind);
+        add_arg(parser, cast, literal(parser, at, SQL_VARCHAR, value));
         return cast;
     }
     /* DATE with a time of day keeps it. */
@@ -270,9 +253,7 @@ static struct sql_expr *parse_typed_text(struct sql_parser *parser, uint32_t at,
             kind == SQL_DATE   ? "DATE such as '2026-01-31'"
             : kind == SQL_TIME ? "TIME such as '10:30:00'"
                                : "TIMESTAMP such as '2026-01-31 10:30:00'");
-    struct sql_expr *literal = new_node(parser, EXPR_LITERAL, at, kind);
-    literal->constant = value;
-    return literal;
+    return literal(parser, at, kind, value);
 }
 
 struct sql_expr *parse_time_literal(struct sql_parser *parser)
@@ -304,9 +285,7 @@ struct sql_expr *parse_time_literal(struct sql_parser *parser)
 
 static struct sql_expr *unit_node(struct sql_parser *parser, uint32_t at, struct bytes name)
 {
-    struct sql_expr *unit = new_node(parser, EXPR_LITERAL, at, SQL_VARCHAR);
-    unit->constant = value_text(name.data, name.len);
-    return unit;
+    return literal(parser, at, SQL_VARCHAR, value_text(name.data, name.len));
 }
 
 bool parse_at_time_zone(struct sql_parser *parser)

@@ -9,12 +9,10 @@
 
 void stage_refuse(struct stage_builder *builder, struct sql_place place, const char *format, ...)
 {
-    char text[SQL_ERROR_SIZE];
     va_list args;
     va_start(args, format);
-    (void)vsnprintf(text, sizeof(text), format, args);
+    sql_vfail(builder->error, place.at, place.end, format, args);
     va_end(args);
-    sql_fail(builder->error, place.at, place.end, "%s", text);
 }
 
 /* ---- stages ---------------------------------------------------------------------------------- */
@@ -171,11 +169,6 @@ struct stage_partition stage_compile_partition(struct stage_builder *builder,
     }
     builder->plan->timer_count += partition.closes;
     return partition;
-}
-
-bool stage_is_call(const struct sql_expr *expr, const char *name)
-{
-    return expr->kind == EXPR_CALL && expr->arg_count == 2 && word_equal(expr->names[0], name);
 }
 
 void stage_split(struct stage_builder *builder, struct sql_expr *expr, struct stage_conditions *to)

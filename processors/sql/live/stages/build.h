@@ -69,8 +69,6 @@ struct sql_expr **stage_compile_all(struct stage_builder *builder, const struct 
 /* Return the compiled expression that reads a column. */
 struct sql_expr *stage_column_expr(
     struct stage_builder *builder, size_t slot, struct sql_type type);
-/* Return whether an expression calls the function or operator `name` with two arguments. */
-bool stage_is_call(const struct sql_expr *expr, const char *name);
 /* Append the operands of AND. `expr` may be NULL. */
 void stage_split(struct stage_builder *builder, struct sql_expr *expr, struct stage_conditions *to);
 /* Compile GROUP BY or PARTITION BY. */

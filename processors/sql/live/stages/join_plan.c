@@ -32,8 +32,8 @@ static size_t shifted_time(const struct stage_join *join, const struct sql_expr 
     size_t slot = stage_slot(expr);
     if (slot != NO_SLOT)
         return input_column(join, slot)->timed ? slot : NO_SLOT;
-    bool adds = stage_is_call(expr, "+");
-    for (size_t i = !adds; i < 2 && (adds || stage_is_call(expr, "-")); i++) {
+    bool adds = sql_is_call(expr, "+", 2);
+    for (size_t i = !adds; i < 2 && (adds || sql_is_call(expr, "-", 2)); i++) {
         const struct sql_expr *interval = expr->args[i];
         if (interval->kind != EXPR_LITERAL || interval->type.kind != SQL_INTERVAL ||
             interval->constant.tag != VALUE_INT || interval->constant.i > SHIFT_MAX_MS ||
@@ -120,9 +120,9 @@ static void add_condition(struct stage_builder *builder, struct stage_join *join
     const struct stage_input *both, const struct sql_expr *original)
 {
     struct sql_expr *expr = stage_compile(builder, both, original);
-    bool equal = stage_is_call(expr, "=");
-    bool less = stage_is_call(expr, "<") || stage_is_call(expr, "<=");
-    bool greater = stage_is_call(expr, ">") || stage_is_call(expr, ">=");
+    bool equal = sql_is_call(expr, "=", 2);
+    bool less = sql_is_call(expr, "<", 2) || sql_is_call(expr, "<=", 2);
+    bool greater = sql_is_call(expr, ">", 2) || sql_is_call(expr, ">=", 2);
     unsigned first = equal || less || greater ? sides_of(join, expr->args[0]) : 0;
     bool compares = (first == USES_LEFT || first == USES_RIGHT) &&
                     sides_of(join, expr->args[1]) == (first ^ (USES_LEFT | USES_RIGHT));

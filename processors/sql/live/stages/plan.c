@@ -67,23 +67,6 @@ static struct stage_input plan_relation(
     return input;
 }
 
-/* Bind the call of an operator. */
-static struct sql_expr *new_call(
-    struct stage_builder *builder, const char *name, struct sql_expr *a, struct sql_expr *b)
-{
-    struct sql_prepared none = { 0 };
-    struct sql_binder binder = {
-        .arena = builder->arena, .prepared = &none, .error = builder->error
-    };
-    struct sql_expr *call = sql_new(builder->arena, sizeof(*call));
-    *call = (struct sql_expr){ .kind = EXPR_CALL, .place = a->place, .bound = true };
-    *SQL_APPEND(builder->arena, call->names, call->name_count) = bytes_text(name);
-    *SQL_APPEND(builder->arena, call->args, call->arg_count) = a;
-    *SQL_APPEND(builder->arena, call->args, call->arg_count) = b;
-    bind_function(&binder, call);
-    return call;
-}
-
 /* Append the condition early <= late + ms, a half of WITHIN. */
 static void add_within(struct stage_builder *builder, struct sql_expr *early, struct sql_expr *late,
     int64_t ms, struct stage_conditions *to)
@@ -94,8 +77,8 @@ static void add_within(struct stage_builder *builder, struct sql_expr *early, st
         .type = sql_type_of(SQL_INTERVAL),
         .constant = value_int(ms),
         .run = run_literal };
-    stage_split(
-        builder, new_call(builder, "<=", early, new_call(builder, "+", late, interval)), to);
+    late = bind_operator(builder->arena, "+", late, interval, builder->error);
+    stage_split(builder, bind_operator(builder->arena, "<=", early, late, builder->error), to);
 }
 
 /* Join a relation to those before it. Conditions of WHERE become a part of an inner join. */
@@ -157,7 +140,7 @@ static int64_t upper_limit(const struct sql_expr *expr, const struct sql_from *f
     } forms[] = { { "<=", 0, 0 }, { "<", 0, 1 }, { "=", 0, 0 }, { ">=", 1, 0 }, { ">", 1, 1 },
         { "=", 1, 0 } };
     for (size_t i = 0; i < ARRAY_COUNT(forms); i++) {
-        if (!stage_is_call(expr, forms[i].name))
+        if (!sql_is_call(expr, forms[i].name, 2))
             continue;
         const struct sql_expr *own = expr->args[forms[i].side];
         const struct sql_expr *limit = expr->args[!forms[i].side];

@@ -27,7 +27,7 @@ static bool is_key_part(const struct sql_expr *expr, const struct stage_key_part
 {
     if (part->slot == NO_SLOT || part->fallback == NO_SLOT)
         return part->slot != NO_SLOT && stage_slot(expr) == part->slot;
-    if (!stage_is_call(expr, "coalesce"))
+    if (!sql_is_call(expr, "coalesce", 2))
         return false;
     size_t a = stage_slot(expr->args[0]), b = stage_slot(expr->args[1]);
     return (a == part->slot && b == part->fallback) || (b == part->slot && a == part->fallback);
