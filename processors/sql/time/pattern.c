@@ -116,7 +116,7 @@ static void add_letters(struct compiler *compiler, struct bytes run)
     }
     refuse(compiler, run,
         strchr("wWFec", c) ? "depends on a country's weeks: strftime has those of ISO 8601 as %V"
-                          : "is not supported; plain text belongs in single quotes");
+                           : "is not supported; plain text belongs in single quotes");
 }
 
 /* Add a text in single quotes, in which two of them are one. Returns its length. */

@@ -8,8 +8,8 @@ int64_t pattern_value(enum pattern_field field, int64_t local)
 {
     static const uint8_t units[PATTERN_OFFSET] = { UNIT_YEAR, UNIT_YEAR, UNIT_YEAR, UNIT_YEAR,
         UNIT_YEAR, UNIT_YEAR, UNIT_ISOYEAR, UNIT_QUARTER, UNIT_MONTH, UNIT_WEEK, UNIT_DOY, UNIT_DOY,
-        UNIT_DOY, UNIT_DAY, UNIT_ISODOW, UNIT_DOW, UNIT_EPOCH, UNIT_HOUR, UNIT_HOUR,
-        UNIT_HOUR, UNIT_HOUR, UNIT_HOUR, UNIT_MINUTE, UNIT_SECOND, UNIT_MILLISECOND, UNIT_NONE };
+        UNIT_DOY, UNIT_DAY, UNIT_ISODOW, UNIT_DOW, UNIT_EPOCH, UNIT_HOUR, UNIT_HOUR, UNIT_HOUR,
+        UNIT_HOUR, UNIT_HOUR, UNIT_MINUTE, UNIT_SECOND, UNIT_MILLISECOND, UNIT_NONE };
     int64_t part = calendar_part(local, (enum time_unit)units[field]);
     switch ((int)field) {
     case PATTERN_ERA: return part > 0;

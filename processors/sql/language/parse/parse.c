@@ -266,7 +266,8 @@ static struct sql_type parse_nested(struct sql_parser *parser, enum sql_kind kin
             field.name = parse_name(parser, "the name of a field");
         for (size_t i = 0; kind == SQL_STRUCT && i < count && !parser->dialect_7; i++) {
             if (bytes_equal(fields[i].name, field.name))
-                parse_fail(parser, "the STRUCT has two fields named %.*s", BYTES_ARG(field.name));
+                parse_fail(
+                    parser, "the STRUCT has two fields named %.*s", BYTES_ARG(fields[i].name));
         }
         if (count == SQL_FIELDS_MAX && !parser->dialect_7)
             parse_fail(parser, "a STRUCT can have at most %d fields", SQL_FIELDS_MAX);
