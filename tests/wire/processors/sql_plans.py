@@ -89,6 +89,18 @@ class Maker:
                           f"SELECT a, COUNT(*), {test}, SUM(b) {rest} GROUP BY a, b, c",
                           f"SELECT COUNT(*) FILTER (WHERE {test}), COUNT(DISTINCT b) {rest}"])
 
+    def nearest_query(self):
+        """Return a query whose subquery needs only the first rows of a range."""
+        kind = self.pick(["BIGINT", "DOUBLE", "VARCHAR", "DECIMAL(30,2)"])
+        value = f"CAST(y.b - 2 AS {kind})"
+        where = [f"{value} {self.pick(signs)} CAST(x.{self.pick('bc')} - 2 AS {kind})"
+                 for signs in self.rng.sample([["<", "<="], [">", ">="]], self.rng.randint(1, 2))]
+        where += [self.condition(["x"], ["y"], 1)] * (self.rng.random() < 0.5)
+        rest = f"FROM {self.pick('pqw')} y WHERE {' AND '.join(where)}"
+        first = f"ORDER BY 1 {self.pick(['ASC', 'DESC'])} LIMIT 1 OFFSET {self.pick('002')}"
+        inner = self.pick([f"{self.pick(['MIN', 'MAX'])}({value}) {rest}", f"{value} {rest} {first}"])
+        return f"SELECT id, (SELECT {inner}) FROM p x"
+
     def set_query(self):
         text = f"SELECT a, b FROM {self.pick('pqrw')}"
         for _ in range(self.rng.randint(1, 4)):
@@ -125,7 +137,7 @@ class Maker:
 
     def statement(self):
         make = self.pick([self.join_query] * 4 + [self.nested_query] * 4 + [self.window_query] * 2 +
-                         [self.set_query, self.recursive_query])
+                         [self.set_query, self.recursive_query, self.nearest_query])
         return f"WITH w AS (SELECT a, c AS b, b AS c FROM p WHERE id % 2 = 0) {make()}"
 
 

@@ -43,6 +43,17 @@ static bool write_value(
     return !frame->failed && (nulls_match || !value_is_null(value));
 }
 
+/* Append a value of the range to a key. Inverted bytes have the opposite order. */
+static bool write_ranged(struct out *key, const struct join_lookup *lookup,
+    const struct sql_expr *expr, struct sql_frame *frame)
+{
+    size_t start = key->len;
+    bool valid = write_value(key, expr, false, frame);
+    for (size_t i = start; lookup->descending && i < key->len; i++)
+        key->data[i] = (uint8_t)~key->data[i];
+    return valid;
+}
+
 /* Begin a key with the lookup's index and its equal values. */
 static bool begin_key(struct join *join, size_t index, bool stored, struct sql_frame *frame)
 {
@@ -73,7 +84,7 @@ static void store_row(struct join *join, size_t index)
         valid = write_value(join->end, lookup->reach.stored, false, frame);
     }
     size_t equal_len = join->key->len;
-    valid = valid && (!sorted || write_value(join->key, sorted, false, frame));
+    valid = valid && (!sorted || write_ranged(join->key, lookup, sorted, frame));
     if (!op_end(&join->op) || !valid)
         return;
     row_store_add(join->rows, buffer_bytes(join->key), buffer_bytes(join->row));
@@ -162,18 +173,20 @@ static bool write_range(
     struct join *join, const struct join_lookup *lookup, struct sql_frame *frame)
 {
     const struct join_term *low = lookup->reach.stored ? &lookup->reach : &lookup->low;
+    const struct join_term *first = lookup->descending ? &lookup->high : low;
+    const struct join_term *last = lookup->descending ? low : &lookup->high;
     size_t equal_len = join->key->len;
     join->end->len = 0;
     out_bytes(join->end, join->key->data, equal_len);
-    if (!lookup->high.stored)
+    if (!last->stored)
         *out_add(join->end, 1) = KEY_LAST;
-    else if (!write_value(join->end, lookup->high.sought, false, frame))
+    else if (!write_ranged(join->end, lookup, last->sought, frame))
         return false;
-    else if (!lookup->high.strict)
+    else if (!last->strict)
         *out_add(join->end, 1) = 0;
-    if (low->stored && !write_value(join->key, low->sought, false, frame))
+    if (first->stored && !write_ranged(join->key, lookup, first->sought, frame))
         return false;
-    if (low->strict)
+    if (first->strict)
         *out_add(join->key, 1) = 0;
     return !lookup->reach.stored || find_reach(join, equal_len);
 }

@@ -54,6 +54,7 @@ struct join_lookup {
     /* With `high` alone: stored >= sought for another expression, as for the end of an interval
      * whose start is in `high`. */
     struct join_term reach;
+    bool descending; /* the rows of the range come from `high` down to `low`; not with `reach` */
     struct exprs operand; /* the operand of OR for which this lookup finds the rows; or none */
 };
 

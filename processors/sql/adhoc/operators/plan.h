@@ -38,6 +38,7 @@ struct query_note {
     struct recursion *recursion; /* if it names itself; otherwise NULL */
     struct sql_expr *round;      /* the column that stands for the last round */
     bool planning;               /* its operators are being made */
+    bool in_order;               /* its rows have the order of ORDER BY without being sorted */
     struct result_table *table;  /* if it has several readers */
     struct subquery *subquery;   /* if it is in an expression */
 };
@@ -59,6 +60,8 @@ struct select {
     bool takes_windows;     /* expressions can have OVER */
     struct over_plan **windows;
     size_t window_count;
+    struct sql_order wanted; /* only the first rows in this order are needed; or no `expr` */
+    bool in_order;           /* an index delivers them so */
 };
 
 void plan_step(const struct planner *planner, const char *format, ...) PRINTF_LIKE(2, 3);

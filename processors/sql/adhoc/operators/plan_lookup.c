@@ -273,10 +273,21 @@ static void plan_term(struct select *select, struct join_term *term)
     term->sought = plan_expr(select, term->sought);
 }
 
-static struct join_lookup plan_lookup(struct select *select, struct terms *terms)
+/* Let the only lookup of a SELECT deliver the wanted order, if it is that of its range. */
+static void use_order(struct select *select, struct join_lookup *lookup)
+{
+    const struct sql_expr *sorted = lookup->low.stored ? lookup->low.stored : lookup->high.stored;
+    select->in_order =
+        sorted && !lookup->reach.stored && sql_expr_equal(sorted, select->wanted.expr);
+    lookup->descending = select->in_order && select->wanted.descending;
+}
+
+static struct join_lookup plan_lookup(struct select *select, struct terms *terms, bool only)
 {
     choose_range(terms);
     struct join_lookup lookup = terms->lookup;
+    if (only && select->wanted.expr)
+        use_order(select, &lookup);
     lookup.left = plan_exprs(select, lookup.left);
     lookup.right = plan_exprs(select, lookup.right);
     lookup.operand = plan_exprs(select, lookup.operand);
@@ -308,7 +319,7 @@ enum lookup_rank plan_lookups(
     plan->lookups = executor_alloc(select->executor, count, sizeof(*plan->lookups));
     plan->lookup_count = count;
     for (size_t i = 0; i < count; i++)
-        plan->lookups[i] = plan_lookup(select, &all[i]);
+        plan->lookups[i] = plan_lookup(select, &all[i], count == 1);
     plan->conditions = plan_exprs(select, common.rest);
     return rank;
 }

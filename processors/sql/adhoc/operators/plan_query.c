@@ -88,6 +88,24 @@ static size_t find_column(const struct sql_query *query, const struct sql_order 
     return i < query->item_count ? i : query->column_count;
 }
 
+/* Return the order in which a SELECT over one relation needs only the first rows: that of ORDER BY
+ * with LIMIT, or of its only MIN or MAX. */
+static struct sql_order wanted_order(const struct sql_query *query)
+{
+    const struct sql_order none = { 0 };
+    if (!query->from || query->from->next || query->other || query->needs_operators)
+        return none;
+    if (!query->grouped)
+        return query->order_count == 1 && query->limit && !query->distinct ? query->order[0] : none;
+    if (query->group_count || query->aggregate_count != 1)
+        return none;
+    const struct sql_expr *call = query->aggregates[0];
+    bool greatest = call->aggregate == AGGREGATE_MAX;
+    if ((!greatest && call->aggregate != AGGREGATE_MIN) || call->arg_count != 1 || call->filter)
+        return none;
+    return (struct sql_order){ .expr = call->args[0], .descending = greatest };
+}
+
 /* Plan one SELECT or VALUES. After the result's columns come the other terms of ORDER BY. */
 static struct sql_op *plan_select(struct planner *planner, const struct sql_query *query)
 {
@@ -95,11 +113,13 @@ static struct sql_op *plan_select(struct planner *planner, const struct sql_quer
     struct select select = { .planner = planner,
         .executor = executor,
         .query = query,
-        .repeated = plan_note(planner, query)->select_outer.count > 0 };
+        .repeated = plan_note(planner, query)->select_outer.count > 0,
+        .wanted = wanted_order(query) };
     struct exprs outputs = { 0 };
     struct sql_op *op = plan_from(&select);
+    plan_note(planner, query)->in_order = select.in_order && !query->grouped;
     if (query->grouped)
-        op = plan_groups(&select, op);
+        op = plan_groups(&select, select.in_order ? op_limit(op, 0, 1) : op);
     for (size_t i = 0; i < query->value_count; i++)
         exprs_add(executor, &outputs, plan_expr(&select, query->values[i]));
     select.takes_windows = true;
@@ -254,7 +274,7 @@ static struct sql_op *plan_order(
         if (keys[i] == query->column_count)
             keys[i] = extra++;
     }
-    if (query->order_count) {
+    if (query->order_count && !plan_note(planner, query)->in_order) {
         plan_step(planner, "put the rows in order%s", query->limit ? ", and keep the first" : "");
         op = op_sort(op, query, keys, query->limit ? offset + limit : UINT64_MAX);
     }

@@ -100,6 +100,28 @@ TEST(operators, joins_check_only_pairs_that_an_index_finds)
     CHECK_EXAMPLES(examples);
 }
 
+/* This condition fails for each tenth row of b, and is true for the others. */
+#define SOME " 1 / (b.k + a.z) >= 0 AND "
+
+TEST(operators, subqueries_stop_at_the_nearest_row)
+{
+    static const struct example examples[] = {
+        { "SELECT SUM((SELECT MAX(id) FROM t b WHERE" SOME "b.id < a.id)) FROM t a",
+            "4495202\n" CHECKED(300) },
+        { "SELECT SUM((SELECT MIN(id) FROM t b WHERE" SOME "b.id >= a.id)) FROM t a",
+            "4498800\n" CHECKED(300) },
+        { "SELECT SUM((SELECT id FROM t b WHERE" SOME
+          "b.z = a.z AND b._ts <= a._ts ORDER BY b._ts DESC LIMIT 1)) FROM t a",
+            "4498201\n" CHECKED(300) },
+        { "SELECT (SELECT MAX(mail) FROM t b WHERE b.mail > 'User' || a.id AND b.mail <= 'User3'), "
+          "(SELECT MAX(x) FROM s b WHERE b.x > a.x), (SELECT MIN(k) FROM s b WHERE b.id > a.id), "
+          "(SELECT id FROM t b WHERE b.k < a.id ORDER BY k DESC LIMIT 1 OFFSET 1) FROM s a "
+          "ORDER BY id",
+            "User3|9.0|a|10\nUser3|9.0|a|11\nNULL|NULL|NULL|12\nNULL|NULL|NULL|13\n" },
+    };
+    CHECK_EXAMPLES(examples);
+}
+
 TEST(operators, computes_subqueries)
 {
     static const struct example examples[] = {
