@@ -3,6 +3,7 @@
 
 #include <math.h>
 
+#include "processors/sql/language/bind.h"
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/words.h"
 
@@ -236,6 +237,11 @@ static struct sql_value cast(const struct sql_expr *expr, struct sql_frame *fram
     return sql_convert(frame, from, expr->args[0]->type, expr->type);
 }
 
+static void bind_text(struct sql_binder *binder, struct sql_expr *expr)
+{
+    bind_check_literal(binder, expr->args[0], expr->type);
+}
+
 /* Count the units `variant` from 1970. */
 static struct sql_value since_1970(const struct sql_expr *expr, struct sql_frame *frame)
 {
@@ -373,7 +379,7 @@ const struct sql_function sql_time_functions[] = {
         "MAKE_TIMESTAMP(year, month, day, hour, minute, second): a TIMESTAMP" },
     { "to_timestamp", "i>t", cast,
         "TO_TIMESTAMP(x [, pattern [, zone]]): a time from ms since 1970 or from a text" },
-    { "to_timestamp", "v>t", cast },
+    { "to_timestamp", "v>t", cast, .bind = bind_text },
     { "to_timestamp", "t>t", cast },
     { "to_date", "v>D", cast, "TO_DATE(x [, pattern]): the date of a time or a text" },
     { "to_date", "t>D", cast },

@@ -2,6 +2,7 @@
 #include <math.h>
 
 #include "processors/sql/functions/functions.h"
+#include "processors/sql/language/bind.h"
 #include "processors/sql/language/decimal.h"
 
 /* ---- arithmetic ------------------------------------------------------------------------------ */
@@ -228,6 +229,18 @@ static struct sql_value concatenate(const struct sql_expr *expr, struct sql_fram
     return result;
 }
 
+/* Refuse an array beside a value that is no text: it is meant as an element. */
+static void bind_concatenation(struct sql_binder *binder, struct sql_expr *expr)
+{
+    for (size_t i = 0; i < 2 && !binder->dialect_7 && !expr->dialect_7; i++) {
+        enum sql_kind other = (enum sql_kind)expr->args[1 - i]->type.kind;
+        if (expr->args[i]->type.kind == SQL_ARRAY && other != SQL_VARCHAR && other != SQL_NULL)
+            bind_fail(binder, expr->place,
+                "|| adds no element to an array: write ARRAY_APPEND(array, x) or array || "
+                "ARRAY[x]");
+    }
+}
+
 const struct sql_function sql_operators[] = {
     { "+", "ii>i", add_int },
     { "+", "mm>m", add_decimal, .variant = 1 },
@@ -271,7 +284,7 @@ const struct sql_function sql_operators[] = {
     { "and", "bb>b", both_true },
     { "or", "bb>b", either_true },
     { "not", "b>b", negate_truth },
-    { "||", "..>v", concatenate },
+    { "||", "..>v", concatenate, .bind = bind_concatenation },
     { "concat", ".+>v", concatenate, "CONCAT(a, b, ...): the texts one after the other" },
     { 0 },
 };

@@ -78,6 +78,11 @@ void bind_expr(struct sql_binder *binder, struct sql_expr *expr);
 void bind_condition(struct sql_binder *binder, struct sql_expr *expr, const char *what);
 /* Return the expression, converted to a type. `expr` must be bound. */
 struct sql_expr *bind_cast(struct sql_binder *binder, struct sql_expr *expr, struct sql_type type);
+/* Return why a literal must not be converted to a type although its text can be read; or NULL. */
+const char *bind_literal_fault(const struct sql_expr *expr, struct sql_type type);
+/* Refuse such a literal. */
+void bind_check_literal(
+    struct sql_binder *binder, const struct sql_expr *expr, struct sql_type type);
 /* Widen the type of `common` so that it can also hold the value of `next`. Zero `common` before the
  * first call. Returns false if the two have no common type. */
 bool bind_widen(
@@ -87,6 +92,8 @@ void bind_widen_number(
     const struct sql_binder *binder, struct sql_expr *common, const struct sql_expr *next);
 /* Return the kind of an argument. For a literal with a point, it depends on the other ones. */
 enum sql_kind bind_arg_kind(const struct sql_expr *call, size_t index);
+/* Return the DECIMAL that keeps the digits of a bound expression. */
+struct sql_type bind_numeric_type(const struct sql_expr *expr);
 /* Finish a call whose function takes a DECIMAL as its first argument. */
 void bind_decimal_call(struct sql_binder *binder, struct sql_expr *call);
 /* If a conversion of BIGINT to DOUBLE could change how these operands compare, replace them by

@@ -72,6 +72,27 @@ bool sql_calendar_fits(struct bytes text, struct sql_type type)
     return sql_calendar_read(text, type, &value) && !memchr(text.data, ':', text.len);
 }
 
+/* Return whether a number is yyyyMMdd of the years 1900 to 2099. */
+static bool is_compact_date(int64_t number)
+{
+    int64_t year = number / 10000, month = number / 100 % 100, day = number % 100;
+    return year >= 1900 && year < 2100 && month >= 1 && month <= 12 && day >= 1 && day <= 31;
+}
+
+const char *sql_time_literal_fault(struct bytes text)
+{
+    const int64_t least_ms = 10000000000; /* seconds have fewer digits until the year 2286 */
+    struct sql_value ms;
+    if (!sql_text_read(text, sql_type_of(SQL_BIGINT), &ms) || ms.i <= 0)
+        return NULL;
+    /* After a date can come HHmm, HHmmss or HHmmssSSS. */
+    if (ms.i >= least_ms && !is_compact_date(ms.i / 10000) && !is_compact_date(ms.i / 1000000) &&
+        !is_compact_date(ms.i / 1000000000))
+        return NULL;
+    return "these digits would be ms since 1970: write '2026-01-31 10:30:00', "
+           "TO_TIMESTAMP(text, pattern), TIMESTAMP_SECONDS(n) or TIMESTAMP_MILLIS(n)";
+}
+
 bool sql_calendar_read_number(struct bytes json, struct sql_type type, struct sql_value *ret)
 {
     if (type.kind == SQL_MONTHS || !sql_text_read(json, sql_type_of(SQL_BIGINT), ret))

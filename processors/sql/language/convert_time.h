@@ -21,6 +21,9 @@ bool sql_calendar_read(struct bytes text, struct sql_type type, int64_t *ret);
 bool sql_calendar_fits(struct bytes text, struct sql_type type);
 /* Like sql_time_read, but don't apply the offset from UTC. */
 bool sql_local_time_read(struct bytes text, int64_t *ret_ms);
+/* Return why a text in a statement, which would be read as ms, is refused as a TIMESTAMP; or NULL.
+ * Its digits are more likely a date, or seconds. */
+const char *sql_time_literal_fault(struct bytes text);
 /* Read a JSON number: days since 1970 or ms since midnight, as Kafka Connect writes them. */
 bool sql_calendar_read_number(struct bytes json, struct sql_type type, struct sql_value *ret);
 /* Read an INTERVAL of ms, such as '-1 day 2 hours'. */

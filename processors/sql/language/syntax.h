@@ -105,6 +105,7 @@ struct sql_cast {
     uint8_t bits;    /* TINYINT, SMALLINT, INT and REAL; 0: all 64 */
     bool pads;       /* CHAR(n) */
     bool tries;      /* TRY_CAST */
+    bool any_digits; /* NUMERIC without a precision: bind.h chooses the digits */
 };
 
 struct sql_expr {
@@ -123,7 +124,7 @@ struct sql_expr {
     bool distinct;     /* COUNT(DISTINCT x) */
     bool ignore_nulls; /* LAG(x) IGNORE NULLS */
     bool respect_nulls;
-    bool dialect_7; /* of a call with arguments: see SQL_DIALECT_7 */
+    bool dialect_7; /* see SQL_DIALECT_7; that of its declaration, if it is a computed column */
     /* ORDER BY of an aggregate. Its expressions are the last `order_count` of `args`. */
     const struct sql_order *order;
     size_t order_count;
@@ -167,6 +168,11 @@ struct sql_window {
     struct sql_expr **partition; /* of SESSION */
     size_t partition_count;
     bool implied; /* ksqlDB's form: GROUP BY contains the window without naming it */
+    /* Set by bind.h for SESSION in ksqlDB's form and in dialect 7: WHERE chooses the records first,
+     * and without PARTITION BY each group has its own sessions. */
+    bool per_group;
+    /* The WHERE of the subquery that the window was made over, after live/flatten.h; or NULL. */
+    const struct sql_expr *input_filter;
 };
 
 enum sql_from_kind { FROM_NAME, FROM_QUERY, FROM_UNNEST, FROM_FILE };

@@ -66,6 +66,13 @@ static bool find_targets(struct inserting *inserting, struct arena *arena)
                 (const char *)statement->into_names[i].data);
             return false;
         }
+        for (size_t j = 0; j < count && !statement->dialect_7; j++) {
+            if (inserting->targets[j] != column)
+                continue;
+            sql_fail(inserting->error, statement->name_place.at, statement->name_place.end,
+                "the column %.*s is named twice", BYTES_ARG(statement->into_names[i]));
+            return false;
+        }
         inserting->targets[count++] = column;
     }
     for (uint32_t i = 0; i < relation->column_count && !statement->into_count; i++) {
@@ -88,6 +95,9 @@ static bool compute(struct inserting *inserting, const struct sql_expr *expr, ui
         return refuse(inserting, expr->place, "VALUES can't have a subquery");
     if (expr->type.kind != SQL_NULL && !sql_can_convert(expr->type, type))
         return refuse(inserting, expr->place, "the value has another type than its column");
+    const char *fault = bind_literal_fault(expr, type);
+    if (fault)
+        return refuse(inserting, expr->place, fault);
     struct sql_value value = sql_run(expr, frame);
     inserting->values[column] =
         expr->type.kind == SQL_NULL ? value : sql_convert(frame, value, expr->type, type);

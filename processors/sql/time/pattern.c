@@ -260,6 +260,29 @@ static bool has(const struct compiler *compiler, enum pattern_field field)
     return compiler->has >> field & 1;
 }
 
+/* Refuse the letters of months and minutes in each other's place, as in yyyy-mm-dd and HH:MM. */
+static void check_minutes(struct compiler *compiler)
+{
+    const struct pattern *pattern = compiler->pattern;
+    bool year = false, hour = false, day = has(compiler, PATTERN_DAY);
+    for (size_t i = 0; i < pattern->count; i++) {
+        const struct pattern_part *part = &pattern->parts[i];
+        year |= part->field >= PATTERN_YEAR && part->field <= PATTERN_YEAR_1969;
+        if (part->field < PATTERN_HOUR || part->field > PATTERN_HOUR_1_12)
+            continue;
+        hour = true;
+        if (i + 2 < pattern->count && part[1].field == PATTERN_TEXT &&
+            bytes_equal_text(part[1].text, ":") && part[2].field == PATTERN_MONTH)
+            fail(compiler, part[2].text, "is the month; the minute is m, and M in strftime");
+    }
+    bool lacks_month = !has(compiler, PATTERN_MONTH) && (hour ? year && day : year || day);
+    for (size_t i = 0; i < pattern->count && lacks_month; i++) {
+        if (pattern->parts[i].field == PATTERN_MINUTE)
+            fail(compiler, pattern->parts[i].text,
+                "is the minute; the month is M, and m in strftime");
+    }
+}
+
 bool pattern_compile(
     struct bytes text, unsigned flags, struct pattern *ret, char error[PATTERN_ERROR_SIZE])
 {
@@ -275,6 +298,7 @@ bool pattern_compile(
         add(&compiler, (struct pattern_part){ .field = PATTERN_CLOSE });
     if (flags & PATTERN_LENIENT)
         return !compiler.failed;
+    check_minutes(&compiler);
     if (!percent && has(&compiler, PATTERN_DAY_OF_YEAR) && has(&compiler, PATTERN_MONTH) &&
         !has(&compiler, PATTERN_DAY))
         fail(&compiler, bytes_text("D"), "is the day of the year; the day of the month is d");

@@ -37,6 +37,11 @@ static void bind_call(struct sql_binder *binder, struct sql_expr *expr)
 {
     const struct sql_function *aggregate = bind_find_aggregate(expr);
     bool in_over = binder->in_over;
+    binder->scope->has_over |= expr->over != NULL;
+    if (binder->scope->in_explode && (aggregate || expr->over))
+        bind_fail(binder, expr->place,
+            "UNNEST and EXPLODE can't take the result of %.*s: compute it in a subquery",
+            BYTES_ARG(expr->names[0]));
     if (expr->over && (in_over || binder->in_aggregate || binder->no_aggregates))
         bind_fail(binder, expr->place,
             "a function with OVER can't be used here; QUALIFY is for conditions on it");
@@ -125,6 +130,9 @@ static void bind_explicit_cast(struct sql_binder *binder, struct sql_expr *expr)
         expr->run = run_cast_as_written; /* the result can be a key of stored state */
         return;
     }
+    if (expr->cast.any_digits)
+        expr->type = bind_numeric_type(expr->args[0]);
+    bind_check_literal(binder, expr->args[0], expr->type);
     if (!*binder->error->text && !sql_can_convert(expr->args[0]->type, expr->type))
         bind_fail(binder, expr->place, "CAST can't convert between these types");
     expr->run = run_cast;

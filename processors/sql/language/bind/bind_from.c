@@ -193,7 +193,9 @@ void bind_explode(struct sql_binder *binder, struct sql_expr *call)
     from->exploded = true;
     from->alias = call->names[0];
     from->expr = call->args[0];
+    binder->scope->in_explode = true;
     bind_unnest(binder, from);
+    binder->scope->in_explode = false;
     if (!bind_count_relation(binder, from))
         return;
     from->used = sql_new(binder->arena, 2 * sizeof(*from->used));

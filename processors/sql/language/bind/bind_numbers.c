@@ -9,7 +9,10 @@
 #include "processors/sql/language/decimal.h"
 #include "processors/sql/language/parse.h"
 
-enum { BIGINT_DIGITS = 19 };
+enum {
+    BIGINT_DIGITS = 19,
+    NUMERIC_SCALE = 15, /* of a DOUBLE or a text as NUMERIC; a product of two must still fit */
+};
 
 static int greater(int a, int b)
 {
@@ -36,6 +39,13 @@ static struct sql_digits digits_of(const struct sql_expr *expr)
     return (struct sql_digits){
         (uint8_t)(known ? sql_decimal_digits(expr->constant.i) : BIGINT_DIGITS), 0
     };
+}
+
+struct sql_type bind_numeric_type(const struct sql_expr *expr)
+{
+    struct sql_digits digits = digits_of(expr);
+    return digits.precision ? sql_decimal(digits.precision, digits.scale)
+                            : sql_decimal(SQL_DECIMAL_DIGITS_MAX, NUMERIC_SCALE);
 }
 
 static int whole_digits(struct sql_digits digits)

@@ -32,6 +32,8 @@ struct bind_scope {
     size_t join_start; /* the first name after the last comma of FROM */
     bool closed;       /* a subquery of FROM is being bound, which sees none of the names */
     bool in_items;     /* the SELECT list is being bound */
+    bool in_explode;   /* the argument of EXPLODE in it is being bound */
+    bool has_over;     /* a window function has been bound */
     bool has_aliases;  /* it is bound, and expressions can use its names */
     struct sql_query *subquery;  /* the query in an expression that is being bound */
     size_t own_uses, outer_uses; /* counts the columns that were found here, and further out */

@@ -235,12 +235,15 @@ static void bind_source(struct sql_binder *binder, struct sql_query *query)
     binder->no_aggregates = false;
 }
 
+/* EXPLODE is bound as a join, so it would come before what SQL computes first. */
 static void check_explode(struct sql_binder *binder, const struct sql_query *query)
 {
-    for (const struct sql_from *from = query->from; from && query->grouped; from = from->next) {
-        if (from->exploded)
+    for (const struct sql_from *from = query->from; from; from = from->next) {
+        if (from->exploded && (query->grouped || binder->scope->has_over))
             bind_fail(binder, from->place,
-                "a query with groups needs UNNEST in FROM in place of EXPLODE");
+                "a query with %s needs UNNEST in FROM to compute them for the elements; to "
+                "compute them first, do so in a subquery",
+                query->grouped ? "groups" : "window functions");
     }
 }
 

@@ -11,6 +11,26 @@
 
 /* ---- conversions ----------------------------------------------------------------------------- */
 
+static bool is_text_literal(const struct sql_expr *expr)
+{
+    return expr->kind == EXPR_LITERAL && expr->type.kind == SQL_VARCHAR;
+}
+
+const char *bind_literal_fault(const struct sql_expr *expr, struct sql_type type)
+{
+    bool is_time = type.kind == SQL_TIMESTAMP && is_text_literal(expr) &&
+                   expr->constant.tag == VALUE_TEXT && !expr->dialect_7;
+    return is_time ? sql_time_literal_fault(value_bytes(expr->constant)) : NULL;
+}
+
+void bind_check_literal(
+    struct sql_binder *binder, const struct sql_expr *expr, struct sql_type type)
+{
+    const char *fault = binder->dialect_7 ? NULL : bind_literal_fault(expr, type);
+    if (fault)
+        bind_fail(binder, expr->place, "%s", fault);
+}
+
 struct sql_expr *bind_cast(struct sql_binder *binder, struct sql_expr *expr, struct sql_type type)
 {
     bool by_kind = sql_is_nested(type) ? binder->dialect_7 : !sql_is_number(type);
@@ -25,6 +45,7 @@ struct sql_expr *bind_cast(struct sql_binder *binder, struct sql_expr *expr, str
     cast->run = run_cast;
     if (expr->kind != EXPR_LITERAL && !expr->exact.precision)
         return cast;
+    bind_check_literal(binder, expr, type);
     struct sql_frame frame = { 0 };
     struct sql_value value = run_cast(cast, &frame);
     if (expr->type.kind == SQL_VARCHAR && type.kind == SQL_DECIMAL &&
@@ -43,11 +64,6 @@ struct sql_expr *bind_cast(struct sql_binder *binder, struct sql_expr *expr, str
     }
     sql_frame_done(&frame);
     return cast;
-}
-
-static bool is_text_literal(const struct sql_expr *expr)
-{
-    return expr->kind == EXPR_LITERAL && expr->type.kind == SQL_VARCHAR;
 }
 
 /* Find the type that two values can both have. Returns false if there is none. */

@@ -9,6 +9,7 @@ static inline struct sql_expr *new_expr(
 {
     struct sql_expr *expr = sql_new(parser->arena, sizeof(*expr));
     expr->kind = kind;
+    expr->dialect_7 = parser->dialect_7;
     expr->place =
         (struct sql_place){ at, parser->token > parser->tokens ? parser->token[-1].end : at };
     if (++parser->nodes > SQL_NODES_MAX || parser->arena->used > SQL_TREE_MAX)

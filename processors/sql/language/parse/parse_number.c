@@ -77,6 +77,10 @@ void parse_cast_type(struct sql_parser *parser, struct sql_expr *cast)
         if (word_equal(name->text, narrow[i].name))
             cast->cast.bits = narrow[i].bits;
     }
+    /* As in PostgreSQL. CAST(x AS DECIMAL) has no fraction, as in Flink and Spark. */
+    cast->cast.any_digits =
+        cast->type.kind == SQL_DECIMAL && parser->token == name + 1 &&
+        (word_equal(name->text, "numeric") || bytes_equal_text(name[-1].text, "::"));
     if (cast->type.kind == SQL_VARCHAR) {
         cast->cast.length = length_of(parser, name);
         cast->cast.pads = word_equal(name->text, "char");

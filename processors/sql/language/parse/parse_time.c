@@ -245,8 +245,11 @@ static struct sql_expr *parse_typed_text(struct sql_parser *parser, uint32_t at,
     }
     /* DATE with a time of day keeps it. */
     kind = kind == SQL_DATE && text.len && memchr(text.data, ':', text.len) ? SQL_TIMESTAMP : kind;
-    if (sql_text_read(text, sql_type_of(kind), &value) ||
-        (kind == SQL_TIMESTAMP && read_with_zone(parser, text, &value)))
+    const char *fault = kind == SQL_TIMESTAMP ? sql_time_literal_fault(text) : NULL;
+    if (fault)
+        parse_fail(parser, "%s", fault);
+    else if (sql_text_read(text, sql_type_of(kind), &value) ||
+             (kind == SQL_TIMESTAMP && read_with_zone(parser, text, &value)))
         parser->token++;
     else
         parse_fail(parser, "this is not a %s",
@@ -300,7 +303,6 @@ void parse_time_call(struct sql_parser *parser, struct sql_expr *call)
     static const char *const with_unit[] = { "timestampadd", "timestampsub", "timestampdiff",
         "dateadd", "date_add", "datesub", "datediff", "date_diff", "timeadd", "timesub", NULL };
     struct sql_expr *first = call->arg_count ? call->args[0] : NULL;
-    call->dialect_7 = parser->dialect_7;
     if (call->arg_count == 3 && first->kind == EXPR_COLUMN && first->name_count == 1 &&
         is_any_of(call->names[0], with_unit)) {
         call->args[0] = unit_node(parser, first->place.at, first->names[0]);

@@ -111,3 +111,20 @@ TEST(statements, reads_properties_in_any_letter_case)
     millrace_free(rows);
     cr_assert_eq(millrace_close(broker, NULL), 0);
 }
+
+TEST(statements, insert_refuses_what_it_would_misread)
+{
+    static const char *const refusals[][2] = {
+        { "INSERT INTO t (n, N) VALUES (1, 2)", "the column N is named twice" },
+        { "INSERT INTO t (at) VALUES ('20240131')", "would be ms since 1970" },
+    };
+    char lines[LINES_SIZE] = "";
+    millrace_error error = { 0 };
+    millrace_broker *broker = open_broker(lines, NULL);
+    execute(broker, "CREATE STREAM t (n BIGINT, at TIMESTAMP)", &error);
+    for (size_t i = 0; i < ARRAY_COUNT(refusals); i++) {
+        execute(broker, refusals[i][0], &error);
+        cr_expect(strstr(error.text, refusals[i][1]), "%s: %s", refusals[i][0], error.text);
+    }
+    cr_assert_eq(millrace_close(broker, NULL), 0);
+}
