@@ -21,7 +21,7 @@ static double real_sum(const struct sql_aggregate *aggregate, const struct sql_c
     return (positive ? (double)INFINITY : 0) - (negative ? (double)INFINITY : 0);
 }
 
-/* Return the mean of DECIMALs. */
+/* Return the mean of DECIMALs or BIGINTs. */
 static double exact_mean(const struct sql_cell *cell, int scale)
 {
     long double sum = (long double)cell->sum + ldexpl((long double)cell->excess, 128);

@@ -206,13 +206,14 @@ static struct sql_type result_type(struct sql_binder *binder, struct sql_expr *e
 {
     struct sql_type arg = expr->args[0]->type, map;
     bool narrow = binder->dialect_7 && !sql_is_wide(arg);
+    bool exact_mean = expr->aggregate == AGGREGATE_AVG && arg.kind == SQL_BIGINT;
     switch (letter) {
     case 'i': return sql_type_of(SQL_BIGINT);
     case 'v': return sql_type_of(SQL_VARCHAR);
     case '[': return bind_array_of(binder, arg);
     case 'q': return interpolated_type(binder, expr);
     case 'd':
-        if (arg.kind != SQL_NULL && (arg.kind != SQL_DECIMAL || narrow))
+        if (arg.kind != SQL_NULL && (narrow || (arg.kind != SQL_DECIMAL && !exact_mean)))
             expr->args[0] = bind_cast(binder, expr->args[0], sql_type_of(SQL_DOUBLE));
         return sql_type_of(SQL_DOUBLE);
     case 'h':

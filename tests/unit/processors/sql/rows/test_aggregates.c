@@ -129,6 +129,7 @@ TEST(aggregates, compute_statistics)
         { "TOPKDISTINCT(i, 3)", "[7,3,2]" },
         { "TOPK(i, 3)", "[7,3,3]" },
         { "AVG(m)", "0.2" },
+        { "AVG(CASE i WHEN 1 THEN 9007199254740993 WHEN 2 THEN -9007199254740992 END)", "0.5" },
         { "SUM(DISTINCT m)", "0.60" },
         { "MEDIAN(d)", "3.0" },
         { "MEDIAN(s)", "\"cart\"" },
