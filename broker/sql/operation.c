@@ -148,11 +148,19 @@ static int32_t partitions_of(const struct sql_statement *statement)
     return (int32_t)partitions.i;
 }
 
-/* Return the property `retention` of a statement in ms, or -1 if it has none. */
+/* Return the property `retention` of a statement in ms, or else the RETENTION of its WINDOW clause;
+ * -1 if it has neither. */
 static int64_t retention_of(const struct sql_statement *statement)
 {
     int64_t ms;
-    return sql_interval_text(sql_property(statement, "retention"), &ms) ? ms : -1;
+    if (sql_interval_text(sql_property(statement, "retention"), &ms))
+        return ms;
+    const struct sql_from *from = statement->query ? statement->query->from : NULL;
+    while (from && !from->window.retention_ms && from->query)
+        from = from->query->from;
+    return from && from->window.retention_ms > 0 && !statement->dialect_7
+               ? from->window.retention_ms
+               : -1;
 }
 
 /* Add a note to the response if the existing topic has other settings than the statement. */

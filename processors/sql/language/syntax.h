@@ -165,6 +165,7 @@ struct sql_window {
     const struct zone *zone;     /* set by bind.h: see window.h */
     int64_t end_gap_ms;          /* of SESSION: window_end is this long after its last record */
     int64_t grace_ms;            /* -1: not given */
+    int64_t retention_ms;        /* of the topic with the result; 0: not given */
     struct sql_expr **partition; /* of SESSION */
     size_t partition_count;
     bool implied; /* ksqlDB's form: GROUP BY contains the window without naming it */

@@ -107,7 +107,11 @@ def test_properties_of_a_stream_become_those_of_its_topic() -> None:
     sql(broker, "CREATE STREAM kept (a BIGINT) WITH (partitions = 3, retention = '2 days')")
     described = harness.millrace("topics", "describe", "kept", broker=broker).stdout.decode()
     assert "172800000" in described and "3 partitions" in described, described
-    sql(broker, "DROP STREAM kept DELETE TOPIC")
+    sql(broker, "CREATE TABLE kept_windows AS SELECT a, COUNT(*) AS n FROM kept"
+                " WINDOW TUMBLING (SIZE 1 HOUR, RETENTION 3 DAYS) GROUP BY a")
+    described = harness.millrace("topics", "describe", "kept_windows", broker=broker).stdout.decode()
+    assert "259200000" in described and "compact,delete" in described, described
+    sql(broker, "DROP TABLE kept_windows DELETE TOPIC; DROP STREAM kept DELETE TOPIC")
 
 
 def test_properties_without_effect_are_named() -> None:

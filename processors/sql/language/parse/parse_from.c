@@ -110,7 +110,7 @@ static void parse_window_clause(struct sql_parser *parser, struct sql_from *from
         else if (parse_sees_word(parser, 0, "time"))
             parse_zone(parser, window);
         else if (parse_word(parser, "retention"))
-            (void)parse_interval(parser); /* ignored: the output topic keeps closed windows */
+            window->retention_ms = parse_interval(parser);
         else if (parse_word(parser, "size") || window->kind == WINDOW_SESSION)
             window->size_ms = parse_interval(parser);
         else
