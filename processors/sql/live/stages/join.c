@@ -2,7 +2,7 @@
  * join.c - joins the rows of two stages. See join.h.
  *
  * Each side has a list of rows in the state. The key is
- *     the values that must be equal | the hash of the row
+ *     the values that must be equal | its time, if the join has a range | the hash of the row
  * and the value is
  *     u64 how often the side has this row | u64 number of its partners | the row
  */
@@ -103,6 +103,28 @@ static void count_partner(struct stage_run *run, const struct stage_join *join, 
         emit_joined(run, join, side, &kept->row, NULL, (int64_t)kept->copies * (removes ? 1 : -1));
 }
 
+/* Return the stored rows of a side that can be partners of the row with these joined values. */
+static const struct stage_stored *find_candidates(struct stage_run *run,
+    const struct stage_join *join, size_t side, const struct sql_value *values,
+    const struct sql_value *equal)
+{
+    stage_begin_key(run, &join->stage, (uint8_t)side);
+    sql_write_sortable(&run->key, equal, join->equal_count);
+    size_t len = run->key.len;
+    struct bytes prefixes[2];
+    for (size_t i = 0; i < 2; i++) {
+        const struct stage_join_bound *limit = &join->sides[side].limits[i];
+        struct sql_value time = limit->expr ? stage_eval(run, limit->expr, values) : value_null();
+        run->key.len = len;
+        if (time.tag == VALUE_INT && !__builtin_add_overflow(time.i, limit->ms, &time.i))
+            sql_write_sortable(&run->key, &time, 1);
+        prefixes[i] = stage_copy(run, stage_bytes(&run->key));
+    }
+    return bytes_compare(prefixes[0], prefixes[1]) > 0 && prefixes[1].len > len
+               ? NULL
+               : stage_scan(run, prefixes[1], prefixes[0], SIZE_MAX);
+}
+
 /* Join a row with the stored rows of the other side, and return the number of its partners. */
 static uint64_t join_partners(struct stage_run *run, const struct stage_join *join, size_t side,
     const struct stage_row *row, const struct sql_value *equal)
@@ -110,10 +132,7 @@ static uint64_t join_partners(struct stage_run *run, const struct stage_join *jo
     const struct stage *stage = &join->stage;
     struct sql_value *values = joined_values(run, join, side, row, NULL);
     uint64_t partners = 0;
-    stage_begin_key(run, stage, !side);
-    sql_write_sortable(&run->key, equal, join->equal_count);
-    for (const struct stage_stored *stored =
-             stage_scan(run, stage_bytes(&run->key), stage_bytes(&run->key), SIZE_MAX);
+    for (const struct stage_stored *stored = find_candidates(run, join, !side, values, equal);
          stored && run->verdict == MR_OK; stored = stored->next) {
         struct kept other = { 0 };
         if (!read_kept(run, stage->inputs[!side], stored->value, &other))
@@ -174,6 +193,9 @@ static bool keep_row(struct stage_run *run, const struct stage_join *join, size_
     struct kept before = { 0 };
     stage_begin_key(run, &join->stage, (uint8_t)side);
     sql_write_sortable(&run->key, equal, join->equal_count);
+    const struct stage_join_side *own = &join->sides[side];
+    if (own->time_slot != NO_SLOT)
+        sql_write_sortable(&run->key, &kept.row.values[own->time_slot - own->first], 1);
     run->value.len = 0;
     stage_write_row(&run->value, input, &kept.row);
     stage_write_hash(&run->key, stage_bytes(&run->value));

@@ -25,6 +25,10 @@ struct stage_join {
             int64_t ms;
         } * bounds;
         size_t bound_count;
+        /* The column of the joined row that orders the stored rows; or NO_SLOT. A row of the other
+         * side finds its partners from the first limit to the second. Their `expr` can be NULL. */
+        size_t time_slot;
+        struct stage_join_bound limits[2];
         bool outer;   /* a row without a partner is in the result */
         bool waits;   /* such a row is emitted at its deadline, and not at once */
         bool expires; /* each row has a deadline */

@@ -45,6 +45,18 @@ static size_t shifted_time(const struct stage_join *join, const struct sql_expr 
     return NO_SLOT;
 }
 
+/* Limit the stored rows that are read to those whose time in `slot` is at least, or at most,
+ * `limit`. The first time of a side that gets a limit orders its rows. */
+static void add_limit(
+    struct stage_join *join, size_t slot, bool upper, struct stage_join_bound limit)
+{
+    struct stage_join_side *side = &join->sides[slot >= join->sides[1].first];
+    if (side->time_slot == NO_SLOT)
+        side->time_slot = slot;
+    if (side->time_slot == slot && !side->limits[upper].expr)
+        side->limits[upper] = limit;
+}
+
 /* Use the condition early <= late, whose operands read different sides: if `early` is a time with a
  * lag, then the row of `late` gets no partners after some time. */
 static void add_bound(struct stage_builder *builder, struct stage_join *join,
@@ -58,9 +70,13 @@ static void add_bound(struct stage_builder *builder, struct stage_join *join,
     int64_t ms = input_column(join, slot)->lag_ms + join->grace_ms - early_ms;
     *SQL_APPEND(builder->arena, side->bounds, side->bound_count) =
         (struct stage_join_bound){ late, ms };
+    add_limit(join, slot, true, (struct stage_join_bound){ late, -early_ms });
     size_t own = shifted_time(join, late, &late_ms);
     if (own == NO_SLOT)
         return;
+    add_limit(join, own, false,
+        (struct stage_join_bound){
+            stage_column_expr(builder, slot, late->type), early_ms - late_ms });
     struct stage_column *column = &join->stage.columns[own];
     int64_t lag_ms = int64_max(late_ms + ms, input_column(join, own)->lag_ms + join->grace_ms) + 1;
     if (column->timed && column->lag_ms <= lag_ms)
@@ -256,6 +272,7 @@ void stage_add_join(struct stage_builder *builder, struct stage_input *left,
     join->sides[0].outer = from->join == JOIN_LEFT || from->join == JOIN_FULL;
     join->sides[1].outer = from->join == JOIN_RIGHT || from->join == JOIN_FULL;
     join->sides[1].first = width;
+    join->sides[0].time_slot = join->sides[1].time_slot = NO_SLOT;
     join->grace_ms = int64_max(from->within_grace_ms, 0);
     for (const struct stage_name *name = right->names; name; name = name->next)
         stage_add_name(builder, left, name->from, name->expr, width + name->slot);

@@ -149,7 +149,7 @@ struct stage_stored {
     struct stage_stored *next;
     struct bytes key, value;
 };
-/* Return up to `limit` rows whose keys begin with `prefix` and are not below `from`. */
+/* Return up to `limit` rows from the key `from` to the last key that begins with `prefix`. */
 struct stage_stored *stage_scan(
     struct stage_run *run, struct bytes prefix, struct bytes from, size_t limit);
 /* Delete the rows whose keys begin with `prefix`. If they are many, the timer fires again. */

@@ -107,6 +107,11 @@ TEST(stages, give_joins_of_streams_their_key)
         { "CREATE STREAM o AS SELECT o.n FROM paid p RIGHT JOIN orders o WITHIN 1 SECOND ON o.item "
           "= COALESCE(p.item, '') WHERE o.n < 2 OR p.n = 9",
             "o tea {\"n\":4}\no tea {\"n\":1}\no jam {\"n\":0}\n" },
+        /* The order with n = 1 is stored, but outside of the range, so it is not even read. */
+        { "CREATE STREAM o WITH (grace = '1 minute') AS SELECT o.n FROM orders o JOIN paid p ON "
+          "p.item = o.item AND p.n / (o.n - 1) > 0 AND p._ts BETWEEN o._ts AND o._ts + INTERVAL "
+          "'1' SECOND",
+            "o tea {\"n\":4}\n" },
         { SQL_DIALECT_7 "CREATE STREAM o AS SELECT o.n FROM orders o JOIN paid p WITHIN 1 SECOND "
                         "ON o.item = p.item",
             "o p1 {\"n\":4}\n" },
