@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "processors/plugin/input_flags.h"
 #include "processors/plugin/internal_topics.h"
 #include "processors/plugin/settings.h"
 
@@ -102,7 +103,8 @@ static int module_check_input(
 {
     static const uint32_t allowed[] = {
         [MR_IN_STREAM] = MR_IN_EVENT_TIME | MR_IN_COPARTITION | MR_IN_HEADERS,
-        [MR_IN_TABLE] = MR_IN_COPARTITION | MR_IN_HEADERS | MR_IN_CHANGES | MR_IN_FIRST,
+        [MR_IN_TABLE] = MR_IN_COPARTITION | MR_IN_HEADERS | MR_IN_CHANGES | MR_IN_FIRST |
+                        INPUT_UNTIMED | INPUT_NO_SKIP,
         [MR_IN_GLOBAL] = 0,
     };
     int r = module_check_name(check, "topic", input->topic, MODULE_TOPIC_NAME_MAX);

@@ -5,6 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "processors/plugin/input_flags.h"
+
 /* ---- the current record ---------------------------------------------------------------------- */
 
 /* Count the records of this call before index `upto` as processed: update time, position and
@@ -102,12 +104,18 @@ static enum step_result skip_current_record(struct task *task, bool dead, const 
     return STEP_OK;
 }
 
+/* Return whether `on.error` applies to the record task.recs[index]. */
+static bool can_skip(const struct task *task, uint32_t index)
+{
+    return !(task->processor->inputs[task->recs[index].input]->flags & INPUT_NO_SKIP);
+}
+
 /* Set task.failed_at to the record task.recs[index], and add it to the reason. */
 static void note_failed_record(struct task *task, uint32_t index)
 {
     const mr_rec *rec = &task->recs[index];
     task->result.failed_at = (struct task_place){ rec->offset, rec->partition, rec->input };
-    bool data = task->sticky && task->fault != FAULT_PROGRAM;
+    bool data = task->sticky && task->fault != FAULT_PROGRAM && can_skip(task, index);
     size_t len = strlen(task->result.reason);
     (void)snprintf(task->result.reason + len, sizeof(task->result.reason) - len,
         " (record %s-%d at offset %lld)%s", task->settings->inputs[rec->input], rec->partition,
@@ -129,7 +137,7 @@ static enum step_result handle_failed_effect(struct task *task, int verdict, uin
     task->instance_outdated = true;
     if (task->fault == FAULT_SIZE && task->current_undo_mark > 0)
         return postpone_current_record(task);
-    if (task->settings->on_error == ON_ERROR_FAIL ||
+    if (task->settings->on_error == ON_ERROR_FAIL || !can_skip(task, task_current_index(task)) ||
         (verdict != MR_OK && verdict != MR_DROP && verdict != MR_DEAD))
         return task_callback_failed(task, verdict);
     task->sticky = 0;

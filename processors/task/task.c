@@ -32,6 +32,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "processors/plugin/input_flags.h"
 #include "processors/state/tables/kv_table.h"
 #include "processors/task/proxy.h"
 #include "processors/task/step.h"
@@ -112,6 +113,7 @@ void task_add_input(struct task *task, uint16_t input, int32_t partition, struct
         .partition = partition,
         .internal = task->settings->internal[input],
         .table = decl->role != MR_IN_STREAM,
+        .untimed = decl->flags & INPUT_UNTIMED,
         .passed = decl->role == MR_IN_STREAM || decl->flags & MR_IN_CHANGES,
         .first_end = decl->flags & MR_IN_FIRST || decl->role == MR_IN_GLOBAL ? saved->first_end : 0,
         .time = saved->time };

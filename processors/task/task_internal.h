@@ -28,6 +28,7 @@ struct task_input {
     int32_t partition;
     bool internal;     /* it is an internal topic: time.clock.time comes from the request */
     bool table;        /* its records change a store */
+    bool untimed;      /* see INPUT_UNTIMED */
     bool passed;       /* its records are passed to `batch` */
     int64_t first_end; /* see struct task_checkpoint_input */
     bool in_array;     /* the array (task.recs) contains records of this input */

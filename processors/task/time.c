@@ -73,7 +73,7 @@ static int64_t newest_time(const struct task *task)
 /* Return whether the time of an input counts for the watermark. */
 static bool input_counts(const struct task *task, const struct task_input *input)
 {
-    if (!input->passed)
+    if (!input->passed || input->untimed)
         return false;
     const struct task_request_input *given = &task->request.inputs[input - task->inputs];
     bool has_records = given->stored || input->reader.chunks_held;
@@ -193,9 +193,10 @@ void task_note_processed(struct task *task, uint32_t index)
 {
     struct task_input *input = &task->inputs[task->metas[index].slot];
     const struct task_meta *meta = &task->metas[index];
+    size_t unused = 1;
     int64_t unconfirmed = input->time.clock.unconfirmed, at = input->time.unconfirmed_at;
     if (advance_time(task, &input->time, advancing_time(task, meta), task->recs[index].ts,
-            meta->order, &task->behind))
+            meta->order, input->untimed ? &unused : &task->behind))
         note_ahead(task, input, unconfirmed, at);
     if (input->time.clock.unconfirmed != unconfirmed)
         input->time.unconfirmed_at = task->recs[index].offset;
@@ -206,9 +207,10 @@ void task_note_array(struct task *task, uint32_t index)
 {
     const struct task_meta *meta = &task->metas[index];
     struct task_input *input = &task->inputs[meta->slot];
+    size_t unused = 1;
     (void)advance_time(task, &input->array_time, advancing_time(task, meta), task->recs[index].ts,
-        meta->order, &task->array_behind);
-    if (input->array_time.clock.time > task->array_high)
+        meta->order, input->untimed ? &unused : &task->array_behind);
+    if (!input->untimed && input->array_time.clock.time > task->array_high)
         task->array_high = input->array_time.clock.time;
 }
 
@@ -270,6 +272,8 @@ static uint32_t count_until_due(struct task *task)
         struct task_input *input = &task->inputs[meta->slot];
         if (!have_same_clock(task, task->rec_first, i))
             return i - task->rec_first;
+        if (input->untimed)
+            continue;
         (void)advance_time(task, &input->array_time, advancing_time(task, meta), task->recs[i].ts,
             meta->order, &task->array_behind);
         if (task->array_behind == 0 && meta->event_ts != TASK_NO_TIME)

@@ -7,6 +7,7 @@
 
 #include "processors/sql/adhoc/file.h"
 #include "processors/sql/language/window.h"
+#include "processors/sql/rows/table_key.h"
 #include "protocol/base/mem.h"
 #include "protocol/formats/json/json.h"
 #include "protocol/text/c_locale.h"
@@ -431,11 +432,27 @@ static bool first_window(struct sql_rows *rows)
     return rows->windows.begun = false;
 }
 
+/* Return the key that tells the rows of a table apart. An error sets rows->reader.status. */
+static struct bytes table_key(struct sql_rows *rows, const struct record_view *view)
+{
+    if (!rows->keys)
+        return view->key;
+    uint32_t headers = read_headers(rows, view);
+    const struct sql_record record = {
+        .key = view->key, .header_count = headers, .headers = rows->headers
+    };
+    struct bytes key = sql_key_reader_read(rows->keys, &record);
+    rows->reader.status = rows->keys->reader.status;
+    if (rows->reader.status)
+        sql_scanner_stop(rows->scanner, rows->reader.status, rows->keys->reader.error);
+    return key;
+}
+
 static bool read_row(struct sql_rows *rows, const struct record_view *view)
 {
     struct sql_scanner *scanner = rows->scanner;
     if (scanner->newest && (!view->value.data || !is_newest(&scanner->newest[rows->partition],
-                                                     view->key, view->offset)))
+                                                     table_key(rows, view), view->offset)))
         return false;
     uint32_t headers = read_headers(rows, view);
     const struct sql_record record = { view->key, view->value, view->timestamp, view->offset,
@@ -454,7 +471,10 @@ static bool read_row(struct sql_rows *rows, const struct record_view *view)
 
 static bool read_version(struct sql_rows *rows, const struct record_view *view)
 {
-    rows->version[VERSION_KEY] = value_text(view->key.data, view->key.len);
+    struct bytes key = table_key(rows, view);
+    if (rows->reader.status)
+        return false;
+    rows->version[VERSION_KEY] = value_text(key.data, key.len);
     rows->version[VERSION_TIME] = value_int(view->timestamp);
     rows->version[VERSION_EXISTS] = value_int(view->value.data && read_row(rows, view));
     return !rows->reader.status;
@@ -484,6 +504,8 @@ void sql_rows_init(struct sql_rows *rows, struct sql_scanner *scanner, struct sq
 {
     *rows = (struct sql_rows){ .scanner = scanner, .scratch = scratch };
     sql_reader_init(&rows->reader, scanner->from->relation, scanner->from->used);
+    if (sql_keys_vary(scanner->from->relation))
+        rows->keys = sql_key_reader_create(scanner->from->relation);
     compressor_init(&rows->compressor);
 }
 
@@ -491,6 +513,7 @@ void sql_rows_done(struct sql_rows *rows)
 {
     release_chunk(rows);
     sql_reader_done(&rows->reader);
+    sql_key_reader_destroy(rows->keys);
     compressor_done(&rows->compressor);
     out_done(&rows->unpacked);
     mem_free(rows->headers);
@@ -519,7 +542,7 @@ static int find_newest(struct sql_scanner *scanner)
     while (!scanner->status && next_record(&rows, &view)) {
         struct sql_newest *keys = &newest[rows.partition];
         size_t before = keys->capacity;
-        newest_set(keys, view.key, view.offset);
+        newest_set(keys, table_key(&rows, &view), view.offset);
         bytes += (keys->capacity - before) * (sizeof(*keys->hashes) + sizeof(*keys->offsets));
         if (bytes > limit) /* no other thread uses the scanner yet */
             scanner->status =

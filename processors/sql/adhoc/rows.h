@@ -81,6 +81,7 @@ enum { VERSION_KEY, VERSION_TIME, VERSION_EXISTS, VERSION_VALUES };
 struct sql_rows {
     struct sql_scanner *scanner;
     struct sql_reader reader;
+    struct sql_key_reader *keys; /* of a table whose keys vary; otherwise NULL */
     struct compressor compressor;
     struct sql_chunk chunk;
     size_t partition;

@@ -12,35 +12,35 @@
  * A row that can't be read or computed is left out of the result. It can't become a dead letter:
  * the engine would then undo all effects of its record, and the old row would stay in the result.
  */
+#include "processors/sql/live/tables.h"
 #include "processors/sql/live/task.h"
 #include "processors/sql/rows/writer.h"
 #include "processors/task/skipped.h"
 
 /* ---- the other tables ------------------------------------------------------------------------ */
 
-static void write_lookup(struct out *to, size_t part, mr_buf key)
+static void write_lookup(struct out *to, size_t part, struct bytes key)
 {
     live_row_key(to, ROW_LOOKUP);
     be_put32(out_add(to, 4), (uint32_t)part);
-    be_put32(out_add(to, 4), (uint32_t)key.n);
-    out_bytes(to, key.p, key.n);
+    be_put32(out_add(to, 4), (uint32_t)key.len);
+    out_bytes(to, key.data, key.len);
 }
 
-mr_buf live_change_look_up(struct live_task *task, size_t part)
+struct sql_record live_change_look_up(struct live_task *task, size_t part)
 {
     const struct live_change *change = &task->change;
     const struct live_query *query = task->query;
-    mr_buf key = live_buf(&task->key);
+    struct bytes key = bytes_or_empty(bytes_of(task->key.data, task->key.len));
     struct out lookup = { 0 };
     write_lookup(&lookup, part, key);
     out_bytes(&lookup, change->first.p, change->first.n);
     live_row_put(task, &lookup, task->removes ? mr_bytes(NULL, 0) : mr_bytes("", 0));
     out_done(&lookup);
     /* The store keeps the old row until the next record arrives. */
-    if (part == change->part && !task->removes && key.n == change->key.n &&
-        memcmp(key.p, change->key.p, key.n) == 0)
-        return change->value;
-    return mr_get(task->task, (uint16_t)query->parts[part].store, key);
+    if (part == change->part && !task->removes && bytes_equal(key, task->table_key))
+        return change->record;
+    return live_table_find(task, (size_t)query->parts[part].input, key, &task->found[part]);
 }
 
 /* ---- results --------------------------------------------------------------------------------- */
@@ -94,26 +94,26 @@ static void write_change(struct live_task *task)
 }
 
 /* Add the results of a row of the first table, or retract them. */
-static int apply(struct live_task *task, mr_buf value, bool removes)
+static int apply(struct live_task *task, const struct sql_record *record, bool removes)
 {
     struct sql_reader *reader = &task->readers[0];
-    const struct sql_record record = { bytes_of(task->change.first.p, task->change.first.n),
-        bytes_of(value.p, value.n), -1, -1, -1, 0, NULL };
+    task->change.first_key = mr_bytes(record->key.data, record->key.len);
     task->removes = removes;
     sql_scratch_reset(&task->frame.scratch);
-    return sql_reader_read(reader, &record, &task->frame.scratch) ? live_join(task, 1)
-                                                                  : live_unread(task, reader);
+    return sql_reader_read(reader, record, &task->frame.scratch) ? live_join(task, 1)
+                                                                 : live_unread(task, reader);
 }
 
 /* Replace the results of a row of the first table. A null value: there is no such row. */
-static int replace(struct live_task *task, mr_buf key, mr_buf before, mr_buf after)
+static int replace(struct live_task *task, struct bytes key, const struct sql_record *before,
+    const struct sql_record *after)
 {
     int verdict = MR_OK;
-    task->change.first = key;
+    task->change.first = mr_bytes(key.data, key.len);
     task->change.rows[0].exists = task->change.rows[1].exists = false;
-    if (before.p)
+    if (before->value.data)
         verdict = apply(task, before, true);
-    if (after.p && verdict == MR_OK)
+    if (after->value.data && verdict == MR_OK)
         verdict = apply(task, after, false);
     task->removes = false;
     if (verdict == MR_OK)
@@ -128,7 +128,7 @@ static int replace(struct live_task *task, mr_buf key, mr_buf before, mr_buf aft
 static void find_rows(struct live_task *task, struct out *ret)
 {
     struct out from = { 0 }, to = { 0 };
-    write_lookup(&from, task->change.part, task->change.key);
+    write_lookup(&from, task->change.part, task->table_key);
     live_row_end(&to, &from);
     mr_iter *rows = live_row_scan(task, &from, &to);
     for (mr_row row; task->task->h->next(task->task, rows, &row);)
@@ -137,29 +137,27 @@ static void find_rows(struct live_task *task, struct out *ret)
     out_done(&to);
 }
 
-int live_change(struct live_task *task, const mr_rec *r, size_t part)
+int live_change(struct live_task *task, const struct sql_record *record, size_t part)
 {
-    const struct live_query *query = task->query;
-    mr_task *t = task->task;
+    size_t first = (size_t)task->query->parts[0].input;
     int verdict = MR_OK;
-    if (!r->key.p)
+    if (!record->key.data)
         return live_misfit(task, "the record of a table has no key");
     task->changing = true;
     task->change.part = part;
-    task->change.key = r->key;
-    task->change.value = r->value;
+    task->change.record = live_table_record(
+        bytes_of(task->alias.data, task->alias.len), record->value, &task->changed);
     if (part == 0) {
-        mr_buf before = mr_get(t, (uint16_t)query->parts[0].store, r->key);
-        verdict = replace(task, r->key, before, r->value);
+        struct sql_record before = live_table_find(task, first, task->table_key, &task->found[0]);
+        verdict = replace(task, task->table_key, &before, &task->change.record);
     } else {
         struct out found = { 0 };
         struct bytes key;
         find_rows(task, &found);
         struct sql_entries rows = sql_entries_in(&found);
         while (verdict == MR_OK && found.len && sql_next_entry(&rows, &key)) {
-            mr_buf first = mr_bytes(key.data, key.len);
-            mr_buf row = mr_get(t, (uint16_t)query->parts[0].store, first);
-            verdict = replace(task, first, row, row);
+            struct sql_record row = live_table_find(task, first, key, &task->found[0]);
+            verdict = replace(task, key, &row, &row);
         }
         out_done(&found);
     }

@@ -1,5 +1,7 @@
 /* join.c - combines a row with arrays and tables. See task.h. */
+#include "processors/sql/live/tables.h"
 #include "processors/sql/live/task.h"
+#include "processors/sql/rows/table_key.h"
 #include "processors/sql/rows/writer.h"
 
 /* Set all columns of a relation to NULL. */
@@ -53,6 +55,8 @@ bool live_lookup_key(struct live_task *task, const struct live_part *part)
     task->key.len = 0;
     char ignored[200]; /* no row has a key that its format can't hold */
     struct sql_row key = { columns, values, count };
+    if (task->query->tables[part->input].aliases)
+        return complete && sql_write_canonical_key(&task->key, relation, key);
     return sql_encode_key(relation, key, &task->key, ignored, sizeof(ignored)) == 0 && complete;
 }
 
@@ -61,15 +65,12 @@ static int join_table(struct live_task *task, size_t index)
 {
     const struct live_part *part = &task->query->parts[index];
     struct sql_reader *reader = &task->readers[index];
-    mr_buf value = { NULL, 0 };
+    struct sql_record record = { 0 };
     if (live_lookup_key(task, part))
-        value = task->changing ? live_change_look_up(task, index)
-                               : mr_get(task->task, (uint16_t)part->store, live_buf(&task->key));
-    if (value.p) {
-        char *key = sql_scratch_alloc(&task->frame.scratch, task->key.len + 1);
-        memcpy(key, live_buf(&task->key).p, task->key.len);
-        const struct sql_record record = { bytes_of(key, task->key.len), bytes_of(value.p, value.n),
-            -1, -1, -1, 0, NULL };
+        record = task->changing ? live_change_look_up(task, index)
+                                : live_table_find(task, (size_t)part->input,
+                                      bytes_of(task->key.data, task->key.len), &task->found[index]);
+    if (record.value.data) {
         if (!sql_reader_read(reader, &record, &task->frame.scratch))
             return live_unread(task, reader);
         bool fits = !part->rest || value_is_true(sql_run(part->rest, &task->frame));

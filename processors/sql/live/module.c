@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "processors/plugin/input_flags.h"
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/words.h"
 #include "processors/sql/live/properties.h"
@@ -11,6 +12,7 @@
 #include "processors/sql/live/rebuild.h"
 #include "processors/sql/live/shape.h"
 #include "processors/sql/live/stages/stages.h"
+#include "processors/sql/live/tables.h"
 #include "protocol/base/mem.h"
 
 enum {
@@ -75,6 +77,9 @@ static mr_in_decl *new_input(struct maker *maker, const struct sql_relation *rel
     input->role = MR_IN_TABLE;
     input->store =
         (uint16_t)add_store(maker, MR_STORE_KV, text_of(maker->arena, bytes_text(name)), 0);
+    if (maker->input_count < LIVE_INPUTS_MAX)
+        maker->query->tables[maker->input_count] =
+            (struct live_table){ relation, input->store, live_has_aliases(maker->query, relation) };
     return input;
 }
 
@@ -99,7 +104,6 @@ static bool add_input(struct maker *maker, size_t index)
                    (live_reads_headers(from) ? MR_IN_HEADERS : 0) |
                    (query->plan.retracts ? MR_IN_CHANGES : 0);
     if (relation->kind == RELATION_TABLE) {
-        part->store = input->store;
         if (!query->plan.retracts) /* load the table before the first record is joined */
             input->flags |= MR_IN_FIRST;
     } else if (joined) {
@@ -217,11 +221,31 @@ static void add_stages(struct maker *maker)
         struct stage_topic *topic = &plan->topics[i];
         mr_in_decl *input = new_input(maker, topic->from->relation);
         input->flags = topic->flags;
-        topic->store = input->store;
         maker->inputs[maker->input_count++] = input;
         /* If the engine skipped a change of a table, the result would keep the old row. */
         if (topic->flags & MR_IN_CHANGES)
             maker->processor->flags &= ~(uint32_t)(MR_P_DEAD | MR_P_DROP);
+    }
+}
+
+/* Let the query see the records of the tables that have aliases, and forbid to skip changes. */
+static void finish_tables(struct maker *maker)
+{
+    struct live_query *query = maker->query;
+    for (size_t i = 0; i < maker->input_count; i++) {
+        struct live_table *table = &query->tables[i];
+        mr_in_decl *input = maker->inputs[i];
+        if (input->role != MR_IN_TABLE)
+            continue;
+        table->changes = input->flags & MR_IN_CHANGES;
+        if (table->aliases && !table->changes)
+            input->flags |= MR_IN_CHANGES | INPUT_UNTIMED;
+        if (table->aliases && table->relation->key && table->relation->key->schema.registry)
+            input->flags |= MR_IN_HEADERS;
+        if (input->flags & MR_IN_CHANGES && (query->stages || !query->plan.statement->dialect_7))
+            input->flags |= INPUT_NO_SKIP;
+        if (table->aliases && query->state_store == NO_STORE)
+            query->state_store = add_store(maker, MR_STORE_KV, "state", 0);
     }
 }
 
@@ -282,6 +306,7 @@ static const mr_processor *make_processor(
         add_stages(&maker);
     else if (!add_parts(&maker))
         return NULL;
+    finish_tables(&maker);
     add_output(&maker);
     struct out shape = { 0 };
     live_shape_write(&shape, query);

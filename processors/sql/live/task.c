@@ -9,6 +9,8 @@
 #include "processors/sql/live/properties.h"
 #include "processors/sql/live/shape.h"
 #include "processors/sql/live/stages/stages.h"
+#include "processors/sql/live/tables.h"
+#include "processors/sql/rows/table_key.h"
 #include "processors/sql/rows/writer.h"
 #include "processors/sql/rows/written.h"
 #include "protocol/base/mem.h"
@@ -82,10 +84,10 @@ int live_create(mr_task *t)
     int status = sql_encoder_open(task->encoder, error, sizeof(error));
     task->stamp = live_stamp_create(query);
     if (!status && query->stages)
-        status = stages_check_lookups(query->stages, error, sizeof(error));
+        status = stages_check_lookups(query, error, sizeof(error));
     for (size_t i = 1; i < query->part_count && !status; i++) {
         const struct sql_relation *relation = query->parts[i].from->relation;
-        if (relation && relation->kind == RELATION_TABLE)
+        if (relation && relation->kind == RELATION_TABLE && !live_has_aliases(query, relation))
             status = sql_check_lookups(relation, error, sizeof(error));
     }
     if (status)
@@ -98,6 +100,12 @@ void live_destroy(mr_task *t)
     struct live_task *task = t->self;
     for (size_t i = 0; i < task->query->part_count; i++)
         sql_reader_done(&task->readers[i]);
+    for (size_t i = 0; i < LIVE_INPUTS_MAX; i++)
+        sql_key_reader_destroy(task->key_readers[i]);
+    for (size_t i = 0; i < LIVE_PARTS_MAX; i++)
+        out_done(&task->found[i].bytes);
+    out_done(&task->changed.bytes);
+    out_done(&task->alias);
     stages_destroy(task->stages);
     sql_encoder_destroy(task->encoder);
     sql_frame_done(&task->frame);
@@ -197,7 +205,7 @@ static bool writes_table(const struct live_query *query)
 static bool copy_key(struct live_task *task)
 {
     const mr_rec *r = task->current;
-    mr_buf key = task->changing ? task->change.first : r ? r->key : mr_bytes(NULL, 0);
+    mr_buf key = task->changing ? task->change.first_key : r ? r->key : mr_bytes(NULL, 0);
     task->key.len = 0;
     out_bytes(&task->key, key.p, key.n);
     return key.p;
@@ -374,27 +382,41 @@ static int take_row(struct live_task *task, const struct sql_record *record, siz
     return query->stream_part ? live_join_streams(task, part) : live_join(task, 1);
 }
 
-/* Process a record. Two streams that are joined can have the same topic. */
-static int take_record(struct live_task *task, const mr_rec *r)
+/* Compute the results of a record. Two streams that are joined can have the same topic. */
+static int run_record(struct live_task *task, const struct sql_record *record)
 {
-    struct sql_header headers[64];
-    struct sql_record record = record_of(r, headers, task);
+    const mr_rec *r = task->current;
     const struct live_query *query = task->query;
     int verdict = MR_OK;
-    task->frame.now_ms = task->task->h->now_ms(task->task);
-    task->current = r;
     if (task->stages)
-        return stages_record(task->stages, &record);
+        return stages_record(task->stages, record);
     for (size_t part = 0; part < query->part_count && verdict == MR_OK; part++) {
         if (query->parts[part].input != r->input)
             continue;
         if (!query->plan.retracts) {
-            verdict = take_row(task, &record, part);
+            verdict = take_row(task, record, part);
             continue;
         }
         task->newest = r->ts > task->newest ? r->ts : task->newest;
-        verdict = live_change(task, r, part);
+        verdict = live_change(task, record, part);
     }
+    return verdict;
+}
+
+static int take_record(struct live_task *task, const mr_rec *r)
+{
+    struct sql_header headers[64];
+    struct sql_record record = record_of(r, headers, task);
+    const struct live_table *table = &task->query->tables[r->input];
+    task->frame.now_ms = task->task->h->now_ms(task->task);
+    task->current = r;
+    if (!table->relation)
+        return run_record(task, &record);
+    int verdict = live_table_begin(task, &record);
+    if (verdict == MR_OK && table->changes)
+        verdict = run_record(task, &record);
+    if (verdict == MR_OK)
+        live_table_end(task, &record);
     return verdict;
 }
 

@@ -30,6 +30,7 @@ enum live_row {
     ROW_LOOKUP,     /* see changes.c */
     ROW_RANKED,     /* see ranks.c */
     ROW_SORT_KEY,   /* see ranks.c */
+    ROW_ALIAS,      /* see tables.h */
     ROW_STAGE = 64, /* see stages/state.c */
 };
 
@@ -37,7 +38,7 @@ enum live_row {
 struct live_part {
     const struct sql_from *from;
     int input; /* index of its input; -1: it has none */
-    int store; /* holds a table's rows, or a joined stream's records; see join.c */
+    int store; /* holds a joined stream's records; see join_streams.c */
     /* The equality conditions of ON, as pairs own[i] = others[i]. own[i] uses this relation, and
      * others[i] uses the relations before it. */
     struct sql_expr **own, **others;
@@ -49,6 +50,19 @@ struct live_part {
     size_t filter_count;
 };
 
+/* An input that is a table: see tables.h. */
+struct live_table {
+    const struct sql_relation *relation; /* NULL: the input is a stream */
+    uint16_t store;
+    bool aliases;
+    bool changes; /* its changes can change the result */
+};
+
+struct live_table_buffer {
+    struct out bytes;
+    struct sql_header header;
+};
+
 /* A query as a processor. All of its tasks share this struct, which never changes. */
 struct live_query {
     struct live_plan plan;
@@ -56,11 +70,12 @@ struct live_query {
     struct stage_plan *stages;
     struct live_part parts[LIVE_PARTS_MAX];
     size_t part_count;
-    int group_store;  /* the groups, or the lists of ROW_NUMBER */
-    int value_store;  /* the values of windows: see values.c */
-    int list_store;   /* the entries of lists in windows: see values.c */
-    int state_store;  /* see enum live_row */
-    bool keeps_shown; /* the state store has ROW_SHOWN rows */
+    struct live_table tables[LIVE_INPUTS_MAX]; /* for each input */
+    int group_store;                           /* the groups, or the lists of ROW_NUMBER */
+    int value_store;                           /* the values of windows: see values.c */
+    int list_store;                            /* the entries of lists in windows: see values.c */
+    int state_store;                           /* see enum live_row */
+    bool keeps_shown;                          /* the state store has ROW_SHOWN rows */
     /* Index of the stream that is joined to the first one; 0: none. A record of this stream matches
      * a record of the first stream if it is at most before_ms older or after_ms newer. */
     size_t stream_part;
@@ -73,8 +88,9 @@ struct live_query {
 /* The change of a table that is being processed: see changes.c. */
 struct live_change {
     size_t part;
-    mr_buf key, value; /* the new row */
-    mr_buf first;      /* the key of the row of the first table */
+    struct sql_record record; /* the new row; its canonical key is live_task.table_key */
+    mr_buf first;             /* the canonical key of the row of the first table */
+    mr_buf first_key;         /* the key of its record */
     struct live_change_row {
         bool exists;
         bool has_key;
@@ -94,6 +110,11 @@ struct live_task {
     int64_t newest;             /* the greatest time that this task has seen; 0: none */
     int64_t row_ts;             /* time of the joined row; INT64_MIN: use the record's time */
     const mr_rec *current;
+    struct bytes table_key; /* of the current record: see live_table_begin */
+    struct out alias;
+    struct sql_key_reader *key_readers[LIVE_INPUTS_MAX];
+    struct live_table_buffer found[LIVE_PARTS_MAX]; /* for each part; stages use the first */
+    struct live_table_buffer changed;               /* for the current record */
     struct live_change change;
     struct out touched; /* see ranks.c */
     bool checked;       /* the state is known to belong to this query */
@@ -139,8 +160,8 @@ int live_misfit(struct live_task *task, const char *reason);
 int live_unread(struct live_task *task, const struct sql_reader *reader);
 /* Combine the current row with the relations from `part` on, and pass each result to live_sink. */
 int live_join(struct live_task *task, size_t part);
-/* Write the key with which to look up a table's row to task->key. Returns false if a part of the
- * key is NULL. */
+/* Write the canonical key of the table's row that is looked up to task->key. Returns false if a
+ * part of it is NULL. */
 bool live_lookup_key(struct live_task *task, const struct live_part *part);
 /* Return the timestamp for a row that the engine reports. This is the end of its window or, without
  * windows, the time of the newest record. INT64_MIN means the current time. */
@@ -177,13 +198,13 @@ void live_values_read(
 int live_values_report(struct live_task *task, const mr_window *window, mr_rows *rows);
 int live_lists_report(struct live_task *task, const mr_window *window, mr_rows *rows);
 /* Process a record that changes a table. See changes.c. */
-int live_change(struct live_task *task, const mr_rec *r, size_t part);
+int live_change(struct live_task *task, const struct sql_record *record, size_t part);
 /* Buffer the result row until it is known whether it has changed. */
 int live_change_keep(struct live_task *task);
 /* Leave out a row that does not fit. Returns MR_OK. */
 int live_change_misfit(struct live_task *task, const char *reason);
 /* Return the row of a table with the key task->key, and record the look-up in ROW_LOOKUP. */
-mr_buf live_change_look_up(struct live_task *task, size_t part);
+struct sql_record live_change_look_up(struct live_task *task, size_t part);
 /* For ROW_NUMBER (top.c): add a row to its top-N list, report changed lists, and merge lists. */
 int live_top_add(struct live_task *task);
 int live_top_report(struct live_task *task, const mr_window *window, mr_rows *rows);

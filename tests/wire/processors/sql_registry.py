@@ -159,6 +159,29 @@ def test_a_header_names_the_schema() -> None:
         harness.wait_until(lambda: rows(broker, "SELECT * FROM out") == [{"name": "ann"}] * 2, what="both records")
 
 
+def test_a_key_is_the_same_with_any_schema_id() -> None:
+    with harness.Broker() as broker, schema_registry.Registry() as registry:
+        key = {"type": "record", "name": "Key", "fields": [{"name": "id", "type": "int"}]}
+        registry.add("users-key", key)
+        sql(broker, "CREATE TABLE users (id BIGINT PRIMARY KEY, name VARCHAR)"
+            f" WITH (key_format='avro', registry='{registry.url}', partitions=1); CREATE STREAM s (id BIGINT);"
+            " CREATE STREAM named AS SELECT name FROM s JOIN users ON users.id = s.id;"
+            " CREATE TABLE copied AS SELECT * FROM users")
+        assert registry.add("users-key", {**key, "doc": "a later version"}) == 2
+        records = [{"key": "\0\0\0\0\1\2"}, {"key": "\0\0\0\0\2\2"},
+                   {"key": "\2", "headers": {"__key_schema_id": "\0\0\0\0\2"}}]
+        expected = []
+        for record, name in zip(records, "abc"):
+            line = json.dumps({**record, "value": {"name": name}})
+            harness.millrace("produce", "users", "-q", "-J", broker=broker, input=line)
+            sql(broker, "INSERT INTO s VALUES (1)")
+            expected.append({"name": name})
+            table = [{"id": 1, "name": name}]
+            assert rows(broker, "SELECT * FROM users") == table
+            harness.wait_until(lambda: rows(broker, "SELECT * FROM copied") == table, what="the copy")
+            harness.wait_until(lambda: rows(broker, "SELECT * FROM named ORDER BY name") == expected, what="the join")
+
+
 def test_a_registry_behind_a_proxy_or_with_a_private_authority() -> None:
     with certificates.Place() as place, schema_registry.Registry() as proxy, socket.socket() as unused:
         tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)

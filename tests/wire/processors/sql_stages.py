@@ -1,4 +1,4 @@
-"""Continuous queries over subqueries and joins delete their state when time allows it."""
+"""Continuous queries over subqueries and joins delete their state when time allows it, and skip no change."""
 
 import json
 import pathlib
@@ -46,6 +46,28 @@ def test_state_does_not_grow():
             harness.wait_until(lambda: has_read_all(broker, name), what=f"the end of {name}")
             rows = harness.millrace("process", "query", name, "state", "--json", broker=broker).stdout.splitlines()
             assert 2 <= len(rows) <= most, (name, len(rows))
+
+
+def test_a_change_that_is_too_large_stops_the_query():
+    def show():
+        return json.loads(harness.millrace("process", "show", "wide", "--json", broker=broker).stdout)
+
+    def ask(text):
+        return harness.millrace("sql", "--csv", "--socket", str(broker.socket), text).stdout.decode()
+
+    with harness.Broker() as broker:
+        sql(broker, "CREATE TABLE f (k BIGINT PRIMARY KEY, id BIGINT)")
+        sql(broker, "CREATE TABLE t (id BIGINT PRIMARY KEY, n BIGINT)")
+        sql(broker, "INSERT INTO f VALUES " + ", ".join(f"({k}, 1)" for k in range(100)))
+        sql(broker, "INSERT INTO t VALUES (1, 1)")
+        sql(broker, "CREATE TABLE wide WITH (on_error = 'drop') AS SELECT k, REPEAT('x', n) AS x"
+                    " FROM (SELECT DISTINCT k, id FROM f) AS f JOIN t ON t.id = f.id")
+        total = "SELECT SUM(LENGTH(x)) AS n FROM wide"
+        harness.wait_until(lambda: ask(total).split() == ["n", "100"], what="the first result")
+        sql(broker, "INSERT INTO t VALUES (1, 65536)")
+        harness.wait_until(lambda: show()["state"] == "failed", what="the failure")
+        assert "larger than one commit" in ask("SHOW QUERIES") and "running" not in ask("SHOW QUERIES").lower()
+        assert ask(total).split() == ["n", "100"]
 
 
 if __name__ == "__main__":

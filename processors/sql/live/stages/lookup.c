@@ -4,11 +4,13 @@
  * A plain join finds the present row, in the engine's copy of the table. FOR SYSTEM_TIME AS OF
  * needs earlier rows, too. So the state has a version for each record of the table, with the key
  *     u32 length of the table's key | this key | the record's time, inverted: the newest is first
- * Its value is a byte that says whether the row exists, and the value of the record. A version is
- * deleted HISTORY_MS after the rows of the stream should have passed the next one.
+ * Its value is empty if the row is deleted, and otherwise
+ *     u32 length of the key's alias (tables.h) | this alias | the value of the record
+ * A version is deleted HISTORY_MS after the rows of the stream should have passed the next one.
  */
 #include "processors/sql/live/parts.h"
 #include "processors/sql/live/stages/build.h"
+#include "processors/sql/live/tables.h"
 
 enum { HISTORY_MS = 3600 * 1000 };
 
@@ -44,11 +46,13 @@ static void add_version(struct stage_run *run, const struct lookup *lookup)
         run->verdict = live_misfit(run->task, "the record of a table has no key");
         return;
     }
-    write_version_key(run, &lookup->stage, record->key, record->ts);
+    write_version_key(run, &lookup->stage, run->task->table_key, record->ts);
     run->value.len = 0;
-    *out_add(&run->value, 1) = record->value.data != NULL;
-    out_bytes(&run->value, bytes_or_empty(record->value).data, record->value.len);
-    stage_put(run, stage_bytes(&run->key), stage_bytes(&run->value));
+    if (record->value.data) {
+        sql_put_entry(&run->value, stage_bytes(&run->task->alias));
+        out_bytes(&run->value, record->value.data, record->value.len);
+    }
+    stage_put(run, stage_bytes(&run->key), bytes_or_empty(stage_bytes(&run->value)));
     stage_set_timer(run, &lookup->stage, stage_bytes(&run->key), record->ts + lookup->keep_ms);
 }
 
@@ -62,29 +66,32 @@ static void expire_versions(struct stage_run *run, const struct stage *stage, co
     }
     for (const struct stage_stored *version = versions_from(run, key, STAGE_CHUNK); version;
          version = version->next) {
-        if (!bytes_equal(version->key, key) || !version->value.len || !version->value.data[0])
+        if (!bytes_equal(version->key, key) || !version->value.len)
             stage_put(run, version->key, bytes_of(NULL, 0));
     }
 }
 
 /* ---- running --------------------------------------------------------------------------------- */
 
-/* Find the value of the table's record with this key. Returns false if it is no longer known. */
-static bool find_value(struct stage_run *run, const struct lookup *lookup,
-    const struct stage_row *row, struct bytes key, struct bytes *ret)
+/* Find the table's record with this key. Returns false if it is no longer known. */
+static bool find_record(struct stage_run *run, const struct lookup *lookup,
+    const struct stage_row *row, struct bytes key, struct sql_record *ret)
 {
     const struct stage *stage = &lookup->stage;
     if (lookup->time_slot == NO_SLOT) {
-        mr_buf value = mr_get(run->task->task, (uint16_t)run->plan->topics[stage->topic].store,
-            mr_bytes(key.data, key.len));
-        *ret = bytes_of(value.p, value.n);
+        *ret = live_table_find(run->task, stage->topic, key, run->task->found);
         return true;
     }
     int64_t time = row->values[lookup->time_slot].i;
     write_version_key(run, stage, key, time);
     const struct stage_stored *version = versions_from(run, stage_bytes(&run->key), 1);
-    if (version && version->value.len && version->value.data[0])
-        *ret = bytes_of(version->value.data + 1, version->value.len - 1);
+    if (version) {
+        struct sql_entries rest = { version->value.data, bytes_end(version->value) };
+        struct bytes alias;
+        if (sql_next_entry(&rest, &alias))
+            *ret = live_table_record(
+                alias, bytes_of(rest.at, (size_t)(rest.end - rest.at)), run->task->found);
+    }
     return version || time + lookup->keep_ms > run->now;
 }
 
@@ -97,8 +104,8 @@ static void look_up(struct stage_run *run, const struct lookup *lookup, const st
     struct sql_value *values = stage_widen(run, row->values, width, stage->width);
     run->task->frame.groups = row->values;
     if (live_lookup_key(run->task, &lookup->part)) {
-        record.key = stage_copy(run, stage_bytes(&run->task->key));
-        if (!find_value(run, lookup, row, record.key, &record.value)) {
+        struct bytes key = stage_copy(run, stage_bytes(&run->task->key));
+        if (!find_record(run, lookup, row, key, &record)) {
             stage_late(run);
             return;
         }
@@ -173,6 +180,7 @@ void stage_add_lookup(struct stage_builder *builder, struct stage_input *input,
     input->stage = &lookup->stage;
     stage_inherit_columns(input->stage);
     stage_read_topic(builder, input->stage, from, from->as_of ? MR_IN_CHANGES : MR_IN_FIRST);
+    part->input = (int)input->stage->topic;
     stage_add_name(builder, input, from, NULL, width);
     lookup->on = (struct stage_conditions){ stage_compile_all(builder, input, on.exprs, on.count),
         on.count };

@@ -65,8 +65,8 @@ static bool format_row(struct stage_run *run, const struct stage *stage,
     memcpy(task->results, values, stage->width * sizeof(*values));
     task->frame.groups = values;
     bool copies = stage->key.raw && row->key->tag != VALUE_NULL;
-    task->change.first = copies ? mr_bytes(row->key->p, row->key->n) : mr_bytes(NULL, 0);
-    task->changing = true; /* a key that is copied is task->change.first */
+    task->change.first_key = copies ? mr_bytes(row->key->p, row->key->n) : mr_bytes(NULL, 0);
+    task->changing = true; /* a key that is copied is task->change.first_key */
     task->frame.failed = !live_format(task, 0, false, ret_has_key);
     task->changing = false;
     return stage_fits(run, &(struct stage){ .inputs = { stage } }, row);

@@ -11,12 +11,13 @@
 #define LAST_TIMER_MS INT64_C(300000000000000)
 enum { LAST_TIMER_TAG = -1 };
 
-int stages_check_lookups(const struct stage_plan *plan, char *error, size_t error_size)
+int stages_check_lookups(const struct live_query *query, char *error, size_t error_size)
 {
+    const struct stage_plan *plan = query->stages;
     int status = 0;
     for (size_t i = 0; i < plan->count && !status; i++) {
         const struct stage *stage = plan->stages[i];
-        if (stage->from && stage->inputs[0])
+        if (stage->from && stage->inputs[0] && !query->tables[stage->topic].aliases)
             status = sql_check_lookups(stage->from->relation, error, error_size);
     }
     return status;

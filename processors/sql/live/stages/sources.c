@@ -6,6 +6,8 @@
  */
 #include "processors/sql/language/words.h"
 #include "processors/sql/live/stages/build.h"
+#include "processors/sql/live/tables.h"
+#include "processors/sql/rows/table_key.h"
 
 struct source {
     struct stage stage;
@@ -39,13 +41,13 @@ struct sql_value *stage_read_record(
     return values;
 }
 
-/* Return a row with the position and the key of the current record. */
-static struct stage_row row_of_record(struct stage_run *run)
+/* Return a row with this key, and the position of the current record. */
+static struct stage_row row_of_record(struct stage_run *run, struct bytes raw)
 {
     const struct sql_record *record = run->record;
     struct sql_value *key = stage_widen(run, NULL, 0, 1);
-    if (record->key.data)
-        *key = value_text(record->key.data, record->key.len);
+    if (raw.data)
+        *key = value_text(raw.data, raw.len);
     return (struct stage_row){
         .key = key, .time = record->ts, .partition = record->partition, .offset = record->offset
     };
@@ -57,7 +59,7 @@ static void run_stream(struct stage_run *run, const struct stage *stage)
     if (!run->record || run->task->current->input != stage->topic ||
         sql_reader_skips(&run->outputs[stage->index].reader, run->record))
         return;
-    struct stage_row row = row_of_record(run);
+    struct stage_row row = row_of_record(run, run->record->key);
     struct sql_value *values = stage_read_record(run, stage, run->record);
     bool sets_time = run->plan->topics[stage->topic].flags & MR_IN_EVENT_TIME;
     if (values) {
@@ -77,10 +79,9 @@ static void run_stream(struct stage_run *run, const struct stage *stage)
 }
 
 static void emit_table_row(
-    struct stage_run *run, const struct stage *stage, struct bytes value, bool removes)
+    struct stage_run *run, const struct stage *stage, struct sql_record record, bool removes)
 {
-    const struct sql_record record = { run->record->key, value, -1, -1, -1, 0, NULL };
-    struct stage_row row = row_of_record(run);
+    struct stage_row row = row_of_record(run, stage_copy(run, record.key));
     row.removes = removes;
     row.values = stage_read_record(run, stage, &record);
     if (!stage_fits(run, stage, &row) || !row.values)
@@ -103,12 +104,13 @@ static void run_table(struct stage_run *run, const struct stage *stage)
         run->verdict = live_misfit(run->task, "the record of a table has no key");
         return;
     }
-    mr_buf before =
-        mr_get(run->task->task, (uint16_t)run->plan->topics[stage->topic].store, r->key);
-    if (before.p)
-        emit_table_row(run, stage, bytes_of(before.p, before.n), true);
+    struct live_task *task = run->task;
+    struct sql_record before = live_table_find(task, stage->topic, task->table_key, task->found);
+    if (before.value.data)
+        emit_table_row(run, stage, before, true);
     if (r->value.p)
-        emit_table_row(run, stage, run->record->value, false);
+        emit_table_row(run, stage,
+            live_table_record(stage_bytes(&task->alias), run->record->value, task->found), false);
 }
 
 /* ---- planning -------------------------------------------------------------------------------- */
@@ -126,6 +128,24 @@ static bool is_same_time(const struct sql_expr *a, const struct sql_expr *b)
     return same;
 }
 
+/* Return whether two tables over one topic have the same canonical keys. */
+static bool have_same_keys(const struct sql_relation *a, const struct sql_relation *b)
+{
+    if (!sql_keys_vary(a) || !sql_keys_vary(b))
+        return sql_keys_vary(a) == sql_keys_vary(b);
+    bool same = a->key_count == b->key_count && a->json_key == b->json_key && !a->key == !b->key;
+    for (size_t i = 0, j = 0; i < a->column_count && same; i++) {
+        if (!a->definitions[i].key)
+            continue;
+        while (!b->definitions[j].key)
+            j++;
+        same = sql_type_equal(a->columns[i].type, b->columns[j].type) &&
+               (a->key_count == 1 || bytes_equal(a->columns[i].name, b->columns[j].name));
+        j++;
+    }
+    return same;
+}
+
 void stage_read_topic(
     struct stage_builder *builder, struct stage *stage, const struct sql_from *from, uint32_t flags)
 {
@@ -137,7 +157,7 @@ void stage_read_topic(
         index++;
     if (index == plan->topic_count)
         *SQL_APPEND(builder->arena, plan->topics, plan->topic_count) =
-            (struct stage_topic){ from, 0, NO_STORE };
+            (struct stage_topic){ from, 0 };
     const struct sql_from *other = plan->topics[index].from;
     if (index == LIVE_INPUTS_MAX)
         stage_refuse(builder, from->place,
@@ -148,6 +168,9 @@ void stage_read_topic(
     else if (relation->kind == RELATION_STREAM && !is_same_time(other->time, from->time))
         stage_refuse(builder, from->place,
             "the streams over one topic must have the same time in a continuous query");
+    else if (relation->kind == RELATION_TABLE && !have_same_keys(other->relation, relation))
+        stage_refuse(builder, from->place,
+            "the tables over one topic must have the same PRIMARY KEY in a continuous query");
     else if (relation->kind == RELATION_TABLE)
         (void)live_check_table(from, builder->error);
     plan->topics[index].flags |= flags;

@@ -19,7 +19,6 @@ enum { STAGE_STORE = 0 }; /* the index of the store `state` */
 struct stage_topic {
     const struct sql_from *from; /* the first relation over it */
     uint32_t flags;              /* MR_IN_* */
-    int store;                   /* of a table; module.c sets it */
 };
 
 struct stage_plan {
@@ -39,8 +38,8 @@ bool stages_plan(struct arena *arena, const struct sql_statement *statement,
 /* Return a sentence about a stage, for EXPLAIN. */
 const char *stages_explain(const struct stage_plan *plan, size_t index);
 
-/* Call sql_check_lookups for each table whose rows are looked up. */
-int stages_check_lookups(const struct stage_plan *plan, char *error, size_t error_size);
+/* Call sql_check_lookups for each table whose rows are looked up by the bytes of their keys. */
+int stages_check_lookups(const struct live_query *query, char *error, size_t error_size);
 struct stage_run *stages_create(struct live_task *task);
 /* Free what a task keeps for its stages, which may be NULL. */
 void stages_destroy(struct stage_run *run);

@@ -229,6 +229,8 @@ TEST(format_types, reads_and_joins_keys)
     add(&topics, "k", "00000001", "7b2276223a317d");
     add(&topics, "k", "3ff8000000000000", "7b2276223a327d");
     add(&topics, "c", "613b31", "7b7d");
+    add(&topics, "changed", "000000000302", "7b226e616d65223a2261227d");
+    add(&topics, "changed", "00000000070202", "7b226e616d65223a2262227d"); /* also the key 1 */
     add(&topics, "s", "", "7b226964223a317d");
     static const struct example selects[] = {
         { "CREATE TABLE users (id BIGINT PRIMARY KEY, name VARCHAR) WITH (format='avro', "
@@ -255,8 +257,12 @@ TEST(format_types, reads_and_joins_keys)
           "(key_format='KAFKA'); CREATE STREAM out AS SELECT v FROM s JOIN k ON k.id = s.id",
             "{\"v\":1}\n" },
         { "CREATE STREAM s (id BIGINT); CREATE TABLE changed (id BIGINT PRIMARY KEY, name VARCHAR) "
-          "WITH (format='avro', registry='URL'); CREATE STREAM out AS SELECT name FROM s JOIN "
-          "changed ON changed.id = s.id",
+          "WITH (format='json', key_format='avro', registry='URL'); CREATE STREAM out AS SELECT "
+          "name FROM s JOIN changed ON changed.id = s.id",
+            "{\"name\":\"b\"}\n" },
+        { "CREATE STREAM s (id BIGINT); CREATE TABLE changed (id BIGINT PRIMARY KEY, name VARCHAR) "
+          "WITH (key_format='avro', registry='URL', key_in_value='true'); CREATE STREAM out AS "
+          "SELECT name FROM s JOIN changed ON changed.id = s.id",
             "has several versions" },
     };
     check(&topics, lives, ARRAY_COUNT(lives), run_live);
