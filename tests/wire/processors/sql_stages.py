@@ -65,8 +65,8 @@ def test_a_change_that_is_too_large_stops_the_query():
         total = "SELECT SUM(LENGTH(x)) AS n FROM wide"
         harness.wait_until(lambda: ask(total).split() == ["n", "100"], what="the first result")
         sql(broker, "INSERT INTO t VALUES (1, 65536)")
-        harness.wait_until(lambda: show()["state"] == "failed", what="the failure")
-        assert "larger than one commit" in ask("SHOW QUERIES") and "running" not in ask("SHOW QUERIES").lower()
+        harness.wait_until(lambda: show()["state"] == "FAILED", what="the failure")
+        assert "larger than one commit" in ask("SHOW QUERIES") and "RUNNING" not in ask("SHOW QUERIES")
         assert ask(total).split() == ["n", "100"]
 
 
