@@ -319,7 +319,8 @@ static int module_check_processor(
     if (r)
         return r;
     module_set_place(check, "processor '%s'", processor->name);
-    if (processor->flags & ~(MR_P_ONE_TASK | MR_P_DEAD | MR_P_DROP | MODULE_DUE_FIRST))
+    if (processor->flags & ~(MR_P_ONE_TASK | MR_P_DEAD | MR_P_DROP | MODULE_DUE_FIRST |
+                               MODULE_IDLE_NONE | MODULE_TIMER_ADDS))
         return module_refuse(check, "unknown flags 0x%x", processor->flags & ~MODULE_DUE_FIRST);
     if ((processor->flags & MR_P_DEAD) && (processor->flags & MR_P_DROP))
         return module_refuse(check, "MR_P_DEAD and MR_P_DROP exclude each other");

@@ -29,6 +29,9 @@ enum {
 /* A flag in mr_processor.flags, set by module_copy for modules that need a host of version 0.2 or
  * newer: windows and timers fire before the record that makes them due. */
 #define MODULE_DUE_FIRST (1u << 31)
+/* Flags that SQL sets in mr_processor.flags. They are no part of the ABI. */
+#define MODULE_IDLE_NONE  (1u << 30) /* the default of idle.advance is none */
+#define MODULE_TIMER_ADDS (1u << 29) /* `timer` may add to stores, whose windows are MR_WIN_ALL */
 
 /* Copy the declarations of a plugin into the arena, and check the copy. Returns 0, or -errno with a
  * message in `error`. */

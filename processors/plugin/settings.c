@@ -466,6 +466,7 @@ static void settings_set_defaults(struct task_settings *settings, const mr_proce
         .window_count = settings_list_count((const void *const *)processor->windows),
         .value_count = settings_list_count((const void *const *)processor->conf),
         .idle_ms = 5000,
+        .idle_advance = processor->flags & MODULE_IDLE_NONE ? IDLE_NONE : IDLE_ELAPSED,
         .time_jump_max_ms = 3600000,
         .max_record_ms = 1000,
         .record_timeout_ms = 10000,

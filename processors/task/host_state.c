@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "processors/plugin/module.h"
 #include "processors/state/home.h"
 #include "processors/state/tables/kv_table.h"
 
@@ -257,11 +258,11 @@ void task_host_close(mr_task *handle, mr_iter *iter)
 static int add_to_windows(
     struct task *task, struct task_store *store, struct window_add *add, const char *call)
 {
-    bool record = task->callback == CALL_BATCH; /* otherwise a row of `migrate` */
+    bool record = task->callback == CALL_BATCH; /* otherwise a timer, or a row of `migrate` */
     add->time = record ? task->metas[task_current_index(task)].event_ts : task->call_time;
     add->partition_time = record ? task_partition_time(task) : TASK_NO_TIME;
     add->home = home_of(task, add->key);
-    add->old = record ? NULL : task_old_window(task, store);
+    add->old = task->callback == CALL_MIGRATE ? task_old_window(task, store) : NULL;
     int r = store->windows->ops->add(store->windows, add);
     if (r == WINDOWS_LATE) {
         task->counters.late += record; /* don't count old rows, whose windows may be closed */
@@ -281,11 +282,12 @@ static int add_to_windows(
     return task_check_limits(task);
 }
 
-/* Return the store to which a record or, in `migrate`, an old row is added. */
+/* Return the store to which a record, the row of a timer or, in `migrate`, an old row is added. */
 static struct task_store *store_for_add(
     struct task *task, uint16_t index, unsigned kinds, const char *call)
 {
-    if (task->callback == CALL_MIGRATE)
+    if (task->callback == CALL_MIGRATE ||
+        (task->callback == CALL_TIMER && task->processor->flags & MODULE_TIMER_ADDS))
         return store_for_effect(task, index, kinds, call);
     return task_update_current(task) ? find_store(task, index, kinds, call) : NULL;
 }

@@ -120,6 +120,7 @@ unit_tests = {
   'processors/sql/language/statement_size': [processors_dep],
   'processors/sql/live/live': [processors_dep],
   'processors/sql/live/live_changes': [engine_dep],
+  'processors/sql/live/live_time': [engine_dep],
   'processors/sql/rows/aggregates': [processors_dep],
   'processors/sql/live/live_tables': [processors_dep],
   'processors/sql/live/stages/stages': [processors_dep],

@@ -133,15 +133,17 @@ int live_group_shows(
     if (!live_read_group(task, window, row))
         return task->task->h->fail(task->task, MR_FATAL, "a row of the state is damaged");
     *ret_shows = !(window->flags & MR_WIN_GONE) && !is_empty(task);
+    task->frame.failed &= *ret_shows;
     if (*ret_shows && having)
         *ret_shows = value_is_true(sql_run(having, &task->frame));
-    if (!*ret_shows || !task->frame.failed)
+    if (!task->frame.failed)
         return MR_OK;
     *ret_shows = false;
     return live_misfit(task, task->frame.error);
 }
 
-/* Emit the row of a group. If the group has left the result, delete its earlier row. */
+/* Emit the row of a group. If the group has left the result, or can't be computed any more,
+ * delete its earlier row. */
 static int report_group(
     struct live_task *task, const mr_window *window, const mr_row *row, int64_t rank)
 {
@@ -149,11 +151,16 @@ static int report_group(
     int64_t ts = live_result_time(task, window);
     bool has_key, shows = false;
     int verdict = live_group_shows(task, window, row, &shows);
-    if (verdict != MR_OK || (!shows && !query->keeps_shown && !(window->flags & MR_WIN_GONE)))
+    if (verdict != MR_OK ||
+        (!shows && query->plan.emit == EMIT_FINAL && !(window->flags & MR_WIN_GONE)))
         return verdict;
     live_compute(task);
-    if (!live_format(task, rank, !shows, &has_key))
-        return live_misfit(task, task->frame.error);
+    while (!live_format(task, rank, !shows, &has_key)) {
+        verdict = live_misfit(task, task->frame.error);
+        if (verdict != MR_OK || !shows)
+            return verdict;
+        shows = false;
+    }
     if (!query->keeps_shown || must_write(task, window, row, rank, shows))
         live_emit(task, has_key ? &task->key : NULL, shows ? &task->value : NULL, ts);
     return MR_OK;
@@ -182,6 +189,8 @@ int live_window(mr_task *t, const mr_window *window, mr_rows *rows)
     int verdict;
     task->frame.now_ms = t->h->now_ms(t);
     task->current = NULL;
+    /* A dead letter would undo the deletion of the earlier row: see changes.c. */
+    task->changing = plan->emit != EMIT_FINAL && window->store == task->query->group_store;
     if (window->store == task->query->value_store)
         verdict = live_values_report(task, window, rows);
     else if (window->store == task->query->list_store)
@@ -194,6 +203,7 @@ int live_window(mr_task *t, const mr_window *window, mr_rows *rows)
         verdict = live_top_choose(task, window, rows);
     else
         verdict = report_groups(task, window, rows);
+    task->changing = false;
     task->checked &= verdict == MR_OK;
     return verdict;
 }

@@ -20,6 +20,11 @@ static bool is_outer(const struct live_query *query, size_t part)
     return join == JOIN_FULL || join == (part ? JOIN_RIGHT : JOIN_LEFT);
 }
 
+bool live_join_waits(const struct live_query *query)
+{
+    return query->stream_part && (is_outer(query, 0) || is_outer(query, query->stream_part));
+}
+
 /* Append the values that must be equal. Returns false if one of them is NULL. */
 static bool write_values(struct live_task *task, size_t part, struct out *key)
 {
@@ -69,12 +74,12 @@ static int64_t row_time(mr_buf key)
     return (int64_t)be_get64(key.p + key.n - POSITION_SIZE);
 }
 
-/* Return whether the window of a row has closed, so that it was emitted without a partner. */
+/* Return whether the window of a row has closed, so that it gets no more partners. */
 static bool is_over(const struct live_task *task, size_t part, int64_t time)
 {
     const struct live_query *query = task->query;
     int64_t last = time + (part ? query->before_ms : query->after_ms) + query->join_grace_ms;
-    return is_outer(query, part) && last < task->task->h->watermark(task->task);
+    return last < task->task->h->watermark(task->task);
 }
 
 /* Copies of the matching rows of the other stream: a write to the store would end the scan. */
@@ -83,6 +88,7 @@ struct partners {
         struct out key, value;
     } * rows;
     size_t count, capacity;
+    bool missed; /* another one was already emitted without a partner */
 };
 
 static void find_partners(struct live_task *task, size_t other, struct partners *ret)
@@ -99,8 +105,10 @@ static void find_partners(struct live_task *task, size_t other, struct partners 
         live_buf(&to), 0, 0 };
     mr_iter *rows = task->task->h->scan(task->task, &range);
     for (mr_row row; task->task->h->next(task->task, rows, &row);) {
-        if (is_over(task, other, row_time(row.key)) && !row.value.p[0])
+        if (is_outer(query, other) && is_over(task, other, row_time(row.key)) && !row.value.p[0]) {
+            ret->missed = true;
             continue;
+        }
         mem_grow(ret->rows, &ret->capacity, ret->count + 1);
         struct partner *partner = &ret->rows[ret->count++];
         *partner = (struct partner){ 0 };
@@ -168,6 +176,8 @@ int live_join_streams(struct live_task *task, size_t part)
     for (size_t i = 0; i < partners.count && verdict == MR_OK; i++)
         verdict = join_partner(task, other, &partners.rows[i], &matched);
     if (verdict == MR_OK) {
+        if (partners.missed || (complete && !matched && is_over(task, part, task->time)))
+            live_late(task);
         own.data[0] = matched ? MATCHED : LONE;
         (void)mr_put(
             task->task, (uint16_t)query->parts[part].store, live_buf(&key), live_buf(&own));
@@ -200,6 +210,10 @@ int live_join_lone(struct live_task *task, const mr_timer *timer)
     struct sql_reader *missing = &task->readers[other];
     for (size_t i = 0; i < missing->relation->column_count + PSEUDO_COUNT; i++)
         missing->values[i] = value_null();
-    task->row_ts = row_time(timer->key);
+    const char *position = timer->key.p + timer->key.n - POSITION_SIZE;
+    task->time = task->row_ts = row_time(timer->key);
+    task->record[0] = value_int(task->time);
+    task->record[1] = value_int(be_get32(position + 8));
+    task->record[2] = value_int((int64_t)be_get64(position + 8 + 4));
     return live_join(task, 1);
 }

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "processors/plugin/input_flags.h"
+#include "processors/plugin/module.h"
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/words.h"
 #include "processors/sql/live/properties.h"
@@ -203,6 +204,8 @@ static bool add_parts(struct maker *maker)
     }
     if (query->stream_part || (query->plan.top.changes && query->plan.window))
         maker->processor->timer = live_timer;
+    if (live_join_waits(query)) /* such a join has no windows */
+        maker->processor->flags |= MODULE_TIMER_ADDS;
     if (query->plan.sink != SINK_ROWS || query->stream_part || query->plan.retracts)
         query->state_store = add_store(maker, MR_STORE_KV, "state", 0);
     add_stores(maker);
@@ -247,6 +250,14 @@ static void finish_tables(struct maker *maker)
         if (table->aliases && query->state_store == NO_STORE)
             query->state_store = add_store(maker, MR_STORE_KV, "state", 0);
     }
+}
+
+/* Return whether results come only when the time advances. If not, a pause of the producers must
+ * not advance it, because that could only make their next records late. */
+static bool waits_for_time(const struct live_query *query)
+{
+    return query->stages ? query->stages->waits
+                         : query->plan.emit != EMIT_CHANGES || live_join_waits(query);
 }
 
 /* Return the name of a query's processor: that of its output, with a number if an earlier query of
@@ -307,6 +318,8 @@ static const mr_processor *make_processor(
     else if (!add_parts(&maker))
         return NULL;
     finish_tables(&maker);
+    if (!statement->dialect_7 && !waits_for_time(query))
+        processor->flags |= MODULE_IDLE_NONE;
     add_output(&maker);
     struct out shape = { 0 };
     live_shape_write(&shape, query);

@@ -13,6 +13,7 @@
 #include "processors/sql/rows/table_key.h"
 #include "processors/sql/rows/writer.h"
 #include "processors/sql/rows/written.h"
+#include "processors/task/skipped.h"
 #include "protocol/base/mem.h"
 #include "protocol/formats/json/json.h"
 
@@ -157,6 +158,12 @@ int live_misfit(struct live_task *task, const char *reason)
     };
     task->frame.failed = false;
     return task->task->h->fail(task->task, verdicts[task->query->on_error], reason);
+}
+
+void live_late(struct live_task *task)
+{
+    task->task->h->count(task->task, "late", 1);
+    task->task->h->count(task->task, TASK_METRIC_LATE, 1);
 }
 
 int live_unread(struct live_task *task, const struct sql_reader *reader)

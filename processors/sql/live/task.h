@@ -118,7 +118,7 @@ struct live_task {
     struct live_change change;
     struct out touched; /* see ranks.c */
     bool checked;       /* the state is known to belong to this query */
-    bool changing;      /* a change of a table is being processed */
+    bool changing;      /* a change of a table, or of an earlier result, is being processed */
     bool removes;       /* the current row is retracted, not added */
     struct sql_value *groups, *aggregates, *results, *outer_results;
     struct sql_encoder *encoder;
@@ -154,6 +154,8 @@ struct sql_entries live_acc_list(
 bool live_acc_read(struct live_task *task, struct bytes accumulator);
 /* Handle a record that can't be read or computed, as on_error says. Returns the MR_* verdict. */
 int live_misfit(struct live_task *task, const char *reason);
+/* Count a row that has come too late. */
+void live_late(struct live_task *task);
 /* Return the MR_* verdict after sql_reader_read has failed. If a schema registry does not answer,
  * the engine retries the record later. Reading may block on the registry, because this thread runs
  * no event loop. */
@@ -231,6 +233,8 @@ int live_top_choose(struct live_task *task, const mr_window *window, mr_rows *ro
 /* Store the current record of the stream `part`, and join it with the stored records of the other
  * stream. */
 int live_join_streams(struct live_task *task, size_t part);
+/* Return whether the query has an outer join of streams, whose rows wait for partners. */
+bool live_join_waits(const struct live_query *query);
 /* Emit the record of a timer, if it has found no partner. */
 int live_join_lone(struct live_task *task, const mr_timer *timer);
 

@@ -258,6 +258,7 @@ static struct groups *new_groups(struct stage_builder *builder, const struct sta
     groups->partition = partition;
     groups->aggregate_count = aggregate_count;
     groups->final = builder->final && partition.closes;
+    builder->plan->waits |= groups->final;
     stage->changes = !groups->final && (input->changes || aggregate_count);
     stage->key = (struct stage_key){ .unique = true };
     for (size_t i = 0; i < partition.count; i++) {

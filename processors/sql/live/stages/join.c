@@ -228,7 +228,7 @@ static void take_row(
     if (deadline != INT64_MIN) {
         int64_t own_end = own_deadline(join, input, row);
         if (own_end <= run->now && join->sides[!side].expires)
-            stage_late(run); /* its partners may have expired */
+            live_late(run->task); /* its partners may have expired */
         if (input->changes)
             deadline = int64_max(deadline, own_end);
         if (input->changes && deadline <= run->now)

@@ -105,6 +105,7 @@ static void plan_lifetimes(struct stage_builder *builder, struct stage_join *joi
         }
         side->expires = side->bound_count && (timed || !input->changes);
         side->waits = side->outer && side->expires && appends;
+        builder->plan->waits |= side->waits;
         stage->changes |= side->outer && !side->waits;
     }
     builder->plan->timer_count += join->sides[0].expires || join->sides[1].expires;

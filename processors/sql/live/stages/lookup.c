@@ -106,7 +106,7 @@ static void look_up(struct stage_run *run, const struct lookup *lookup, const st
     if (live_lookup_key(run->task, &lookup->part)) {
         struct bytes key = stage_copy(run, stage_bytes(&run->task->key));
         if (!find_record(run, lookup, row, key, &record)) {
-            stage_late(run);
+            live_late(run->task);
             return;
         }
     }

@@ -107,6 +107,7 @@ void stage_add_wait(struct stage_builder *builder, struct stage_input *input,
     stage->columns[slot].log_time = false;
     stage->columns[slot].lag_ms++;
     builder->plan->timer_count++;
+    builder->plan->waits = true;
     stage_describe(builder, stage,
         "store each row until the time of the query has passed its own by %lld ms, and continue in "
         "their order",
@@ -159,7 +160,7 @@ static void lag_row(struct stage_run *run, const struct lag *lag, const struct s
     stage_write_order(run, lag->order, lag->order_count, &row);
     if (sql_next_entry(&entries, &last) && bytes_compare(stage_bytes(&run->key), last) < 0) {
         if (stage_fits(run, stage, &row))
-            stage_late(run);
+            live_late(run->task);
         return;
     }
     struct sql_entries older = entries;

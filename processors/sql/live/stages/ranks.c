@@ -174,6 +174,7 @@ void stage_add_ranks(struct stage_builder *builder, struct stage_input *input,
     ranks->order_count = over->order_count;
     ranks->limit = limit;
     ranks->final = builder->final && ranks->partition.closes;
+    builder->plan->waits |= ranks->final;
     stage->changes = !ranks->final;
     stage->key = (struct stage_key){ .unique = true };
     for (size_t i = 0; i < over->partition_count; i++) {

@@ -3,7 +3,6 @@
 
 #include "processors/sql/live/stages/stage.h"
 #include "processors/sql/rows/written.h"
-#include "processors/task/skipped.h"
 #include "protocol/base/mem.h"
 
 /* The time of a timer that outlasts all others. At its end, a bounded run fires only the timers up
@@ -185,12 +184,6 @@ bool stage_fits(struct stage_run *run, const struct stage *stage, const struct s
         run->verdict = live_misfit(task, task->frame.error);
     task->changing = task->removes = task->frame.failed = false;
     return false;
-}
-
-void stage_late(struct stage_run *run)
-{
-    run->task->task->h->count(run->task->task, "late", 1);
-    run->task->task->h->count(run->task->task, TASK_METRIC_LATE, 1);
 }
 
 /* ---- sorting --------------------------------------------------------------------------------- */

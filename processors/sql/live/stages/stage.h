@@ -115,8 +115,6 @@ bool stage_holds(struct stage_run *run, struct sql_expr *const *conditions, size
 /* Return whether everything since the last call could be computed for `row`. If not, apply
  * on_error; the caller leaves the row out. */
 bool stage_fits(struct stage_run *run, const struct stage *stage, const struct stage_row *row);
-/* Count a row that has come too late. */
-void stage_late(struct stage_run *run);
 
 /* Rows in the order of some bytes, and then in the order in which they were added. */
 struct stage_sorted {

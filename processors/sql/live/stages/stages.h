@@ -27,6 +27,7 @@ struct stage_plan {
     struct stage_topic *topics;
     size_t topic_count;
     size_t timer_count;   /* stages that set timers */
+    bool waits;           /* a stage holds rows back until a timer fires */
     size_t aggregate_max; /* the greatest number of aggregates of a stage */
     struct bytes shape;   /* everything that determines the state */
 };

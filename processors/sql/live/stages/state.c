@@ -165,7 +165,7 @@ struct stage_sorted stage_partition_rows(
                 deadline = values[i].i + column->lag_ms + 1;
         }
         if (deadline <= run->now) {
-            stage_late(run);
+            live_late(run->task);
             continue;
         }
         stage_begin_key(run, stage, 0);

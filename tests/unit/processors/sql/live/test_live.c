@@ -267,6 +267,19 @@ TEST(live, writes_only_changes)
     CHECK_EXAMPLES(examples);
 }
 
+TEST(live, keeps_the_group_after_one_whose_having_fails)
+{
+    static const struct example examples[] = {
+        { "CREATE TABLE out WITH (on_error = 'drop') AS SELECT id FROM TUMBLE(TABLE posts, "
+          "DESCRIPTOR(_ts), INTERVAL '1' MINUTE) GROUP BY id, window_start HAVING 10 / (id - 2) > "
+          "0 "
+          "EMIT FINAL",
+            FORM_TABLE,
+            "out {\"id\":3,\"window_start\":\"1970-01-01T00:16:00.000Z\"} {\"id\":3}\n" },
+    };
+    CHECK_EXAMPLES(examples);
+}
+
 /* The groups of a window are reported in several write batches, which end within a call. */
 TEST(live, ranks_many_groups)
 {
