@@ -110,7 +110,10 @@ void sql_create_query(struct sql_service *service, struct sql_call *call)
             keep_processor_and_topic(operation, &old);
         sql_entry_done(&old);
     }
-    (void)snprintf(operation->message, sizeof(operation->message), "Query %s is running.",
-        operation->entry.name);
+    (void)snprintf(operation->message, sizeof(operation->message), "Query %s is running.%s",
+        operation->entry.name,
+        statement->table && operation->old_query && *operation->old_query
+            ? " Existing rows keep their old values until they change."
+            : "");
     start(operation, statement);
 }

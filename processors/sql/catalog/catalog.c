@@ -80,10 +80,37 @@ static void add_name(void *context, const struct sql_from *from)
             reading->view_place.end ? reading->view_place : from->place };
 }
 
-/* Find the names, and append their declarations to `script`, which may be NULL. The caller frees
- * reading->arena. */
+/* Return whether the PRIMARY KEY of an entry lacks the ROW_NUMBER that its records' keys have.
+ * Format 7 allowed a query in FROM only for ROW_NUMBER. */
+static bool has_partial_key(const struct sql_entry *entry)
+{
+    if (entry->kind != ENTRY_TABLE || !entry->dialect_7 || !entry->statement)
+        return false;
+    const struct sql_query *query = entry->statement->query;
+    return query->qualify || (query->from && query->from->query);
+}
+
+/* Append the declaration of a query's result without the words PRIMARY KEY. */
+static void write_without_key(struct out *script, struct sql_entry *entry)
+{
+    struct bytes text = bytes_text(entry->declaration);
+    struct sql_error ignored = { 0 };
+    size_t count = 0, at = 0;
+    const struct sql_token *tokens = sql_tokens(&entry->arena, text, &count, &ignored);
+    for (size_t i = 1; tokens && i < count; i++) {
+        if (tokens[i - 1].kind != TOKEN_WORD || !word_equal(tokens[i - 1].text, "primary") ||
+            tokens[i].kind != TOKEN_WORD || !word_equal(tokens[i].text, "key"))
+            continue;
+        out_bytes(script, text.data + at, tokens[i - 1].at - at);
+        at = tokens[i].end;
+    }
+    out_printf(script, "%s;\n", entry->declaration + at);
+}
+
+/* Find the names, and append their declarations to `script`, which may be NULL. With `true_keys`,
+ * these have no PRIMARY KEY that differs from the records' key. The caller frees reading->arena. */
 static void read_names(struct reading *reading, const struct sql_catalog *catalog,
-    const struct sql_query *query, struct out *script)
+    const struct sql_query *query, struct out *script, bool true_keys)
 {
     *reading = (struct reading){ 0 };
     arena_init(&reading->arena, SQL_ARENA_MAX);
@@ -96,7 +123,10 @@ static void read_names(struct reading *reading, const struct sql_catalog *catalo
         reading->view_place = reading->names[i].place;
         if (entry.kind == ENTRY_VIEW)
             sql_each_name(entry.statement->query, add_name, reading);
-        if (script && script->len <= SQL_TEXT_MAX) /* a longer script is refused */
+        bool writes = script && script->len <= SQL_TEXT_MAX; /* a longer script is refused */
+        if (writes && true_keys && has_partial_key(&entry))
+            write_without_key(script, &entry);
+        else if (writes)
             out_printf(script, "%s;\n", entry.declaration);
         sql_entry_done(&entry);
     }
@@ -107,7 +137,7 @@ bool sql_catalog_reads(
 {
     struct reading reading;
     bool reads = false;
-    read_names(&reading, catalog, query, NULL);
+    read_names(&reading, catalog, query, NULL, false);
     for (size_t i = 0; i < reading.count; i++)
         reads |= word_same(reading.names[i].name, name);
     arena_done(&reading.arena);
@@ -159,8 +189,8 @@ static void refuse_name(
         wanted, best ? "; did you mean " : "", best ? best : "", best ? "?" : "");
 }
 
-bool sql_catalog_declare(const struct sql_catalog *catalog, const struct sql_statement *statement,
-    struct out *script, struct sql_error *error)
+static bool declare(const struct sql_catalog *catalog, const struct sql_statement *statement,
+    bool true_keys, struct out *script, struct sql_error *error)
 {
     struct reading reading;
     struct sql_entry target;
@@ -169,7 +199,7 @@ bool sql_catalog_declare(const struct sql_catalog *catalog, const struct sql_sta
         out_printf(script, "%s;\n", target.declaration);
         sql_entry_done(&target);
     }
-    read_names(&reading, catalog, statement->query, script);
+    read_names(&reading, catalog, statement->query, script, true_keys);
     for (size_t i = 0; i < reading.count && !*error->text; i++) {
         const struct read_name *name = &reading.names[i];
         if (name->declared)
@@ -184,12 +214,19 @@ bool sql_catalog_declare(const struct sql_catalog *catalog, const struct sql_sta
     return !*error->text;
 }
 
+bool sql_catalog_declare(const struct sql_catalog *catalog, const struct sql_statement *statement,
+    struct out *script, struct sql_error *error)
+{
+    return declare(catalog, statement, false, script, error);
+}
+
 bool sql_catalog_script(const struct sql_catalog *catalog, const struct sql_entry *entry,
     struct out *script, struct sql_error *error)
 {
     if (!entry->statement)
         *error = entry->error;
-    bool made = entry->statement && sql_catalog_declare(catalog, entry->statement, script, error);
+    bool made =
+        entry->statement && declare(catalog, entry->statement, !entry->dialect_7, script, error);
     out_text(script, entry->query);
     return made;
 }
@@ -200,7 +237,7 @@ bool sql_catalog_check(const struct sql_catalog *catalog, const struct sql_state
 {
     struct out script = { 0 };
     struct sql_place place = statement->place;
-    bool declared = sql_catalog_declare(catalog, statement, &script, error);
+    bool declared = declare(catalog, statement, !sql_is_dialect_7(text), &script, error);
     out_bytes(&script, text.data, text.len);
     if (declared && check(bytes_of(script.data, script.len), ret, error)) {
         uint32_t before = (uint32_t)script.len - (place.end - place.at);

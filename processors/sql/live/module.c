@@ -8,6 +8,7 @@
 #include "processors/plugin/module.h"
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/words.h"
+#include "processors/sql/live/layout.h"
 #include "processors/sql/live/properties.h"
 #include "processors/sql/live/query.h"
 #include "processors/sql/live/rebuild.h"
@@ -358,11 +359,21 @@ int sql_module_check(struct bytes text, struct out *declaration, struct sql_erro
     return r;
 }
 
-/* Return the shape of the last query. */
-static struct bytes last_shape(const struct sql_module *module)
+static const struct live_query *last_query(const struct sql_module *module)
 {
-    const struct live_query *query = module->processors[module->script.query_count - 1]->data;
-    return query->shape;
+    return module->processors[module->script.query_count - 1]->data;
+}
+
+/* Return whether a query can take the place of another one. If not, *ret_part names the change. */
+static bool continues(
+    const struct live_query *before, const struct live_query *after, struct bytes *ret_part)
+{
+    if (!live_shape_continues(after->shape, before->shape, ret_part))
+        return false;
+    const char *change = live_layout_change(before, after);
+    if (change)
+        *ret_part = bytes_text(change);
+    return !change;
 }
 
 static void write_refusal(struct out *refusal, struct bytes part, const struct sql_script *script)
@@ -386,7 +397,7 @@ int sql_module_check_change(
     int r = make_module(modules[0], before, error);
     if (r == 0)
         r = make_module(modules[1], text, error);
-    if (r == 0 && !live_shape_continues(last_shape(modules[1]), last_shape(modules[0]), &part)) {
+    if (r == 0 && !continues(last_query(modules[0]), last_query(modules[1]), &part)) {
         write_refusal(refusal, part, &modules[1]->script);
         r = -EEXIST;
     }

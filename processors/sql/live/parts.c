@@ -59,6 +59,11 @@ bool live_check_lookup(const struct live_part *part, struct sql_error *error)
         complete &= !relation->definitions[i].key || has_column(part, i);
     if (from->join == JOIN_RIGHT || from->join == JOIN_FULL)
         return refuse(error, from->place, "a stream can join a table by JOIN and LEFT JOIN");
+    if (!relation->key_count)
+        return refuse(error, from->place,
+            "the table has no PRIMARY KEY to join on: its query must select all parts of its key, "
+            "also ROW_NUMBER if that can exceed 1. If it has ROW_NUMBER and dialect 7, create it "
+            "again");
     return complete ||
            refuse(error, from->on ? from->on->place : from->place,
                "ON must compare the whole PRIMARY KEY of the table, without conversion");

@@ -320,6 +320,26 @@ static void keep_primary_key(struct planner *planner)
         add_key(planner, found[i], found[i]);
 }
 
+/* Make ROW_NUMBER the last part of the key, unless the other parts tell a table's rows apart. */
+static void plan_rank_key(struct live_plan *plan)
+{
+    const struct sql_query *outer = plan->outer;
+    if (!plan->statement->dialect_7 && plan->statement->table && plan->top.limit == 1 &&
+        plan->key_count && plan->key_selected)
+        return;
+    plan->rank_key = plan->query->columns[plan->top.item];
+    plan->rank_key.name = bytes_or_empty(plan->rank_key.name);
+    for (size_t i = 0; i < outer->item_count && !plan->statement->dialect_7; i++) {
+        const struct sql_expr *item = outer->items[i].expr;
+        if (item->kind == EXPR_COLUMN && item->from == outer->from &&
+            item->column == plan->top.item) {
+            plan->rank_key.name = outer->items[i].name;
+            plan->is_key[i] = true;
+            return;
+        }
+    }
+}
+
 static void plan_keys(struct planner *planner)
 {
     struct live_plan *plan = planner->plan;
@@ -333,6 +353,7 @@ static void plan_keys(struct planner *planner)
                 group = sql_expr_equal(query->groups[j], part) ? j : group;
             add_key(planner, group_output(planner, group, part), part);
         }
+        plan_rank_key(plan);
         return;
     }
     for (size_t i = 0; i < query->partition_count; i++)

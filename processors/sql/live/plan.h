@@ -71,6 +71,8 @@ struct live_plan {
     struct sql_expr **keys;
     struct sql_column *key_columns;
     size_t key_count;
+    /* ROW_NUMBER, if it follows `keys` as the last part of the key; otherwise it has no name. */
+    struct sql_column rank_key;
     bool *is_key;      /* for each output column */
     bool key_selected; /* all parts of the key are output columns */
 };
@@ -78,6 +80,12 @@ struct live_plan {
 /* Plan a bound query. Returns false, with an error, if it needs stages (see query.h). */
 bool live_plan_make(struct arena *arena, const struct sql_statement *statement,
     struct live_plan *ret, struct sql_error *error);
+
+/* Return the number of parts of the key of the output records. */
+static inline size_t live_key_parts(const struct live_plan *plan)
+{
+    return plan->key_count + (plan->rank_key.name.data != NULL);
+}
 
 /* Check how a query uses a table, of which the engine keeps only the newest value per key. Returns
  * false after an error. */

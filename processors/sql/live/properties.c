@@ -26,17 +26,16 @@ void live_check_key_format(const struct live_query *query, struct sql_error *err
     const struct sql_statement *statement = plan->statement;
     const struct sql_relation *output = query->output;
     struct sql_place place = statement->name_place;
-    size_t count = plan->key_count + (plan->top.limit > 0);
+    size_t count = live_key_parts(plan);
     if (!output || statement->dialect_7 || statement->kind != STATEMENT_CREATE_AS ||
         !sql_property(statement, "key_format").data || output->no_key)
         return;
     if (count ? count == output->key_count || sql_property_is(statement, "key_format", "text, json")
               : copies_keys(query))
         return;
-    sql_fail(error, place.at, place.end, "%s",
-        plan->top.limit ? "the keys of a query with ROW_NUMBER can only be text or json"
-                        : "key_format needs all key columns in the result: select them, or choose "
-                          "others with PARTITION BY");
+    sql_fail(error, place.at, place.end, "key_format needs all key columns in the result: %s",
+        plan->top.limit ? "select those of PARTITION BY, and ROW_NUMBER"
+                        : "select them, or choose others with PARTITION BY");
 }
 
 bool live_encode_key(struct live_task *task, struct sql_row key)

@@ -33,6 +33,27 @@ static bool needs_window_store(const struct live_plan *plan)
            (plan->window->window.kind == WINDOW_SESSION || plan->emit == EMIT_EVERY);
 }
 
+/* Check that the rows that INSERT INTO changes get the key that their table declares. */
+static bool check_target_key(const struct live_query *query, struct sql_error *error)
+{
+    const struct live_plan *plan = &query->plan;
+    const struct sql_statement *statement = plan->statement;
+    const struct sql_relation *target = query->output;
+    if (statement->kind != STATEMENT_INSERT || statement->dialect_7 || plan->appends || !target ||
+        target->kind != RELATION_TABLE || !target->key_count || !live_key_parts(plan))
+        return true;
+    bool fits = live_key_parts(plan) == target->key_count;
+    for (size_t i = 0; i < target->column_count; i++) {
+        for (size_t j = 0; target->definitions[i].key && j < statement->query->column_count; j++)
+            fits &= plan->is_key[j] ||
+                    !word_same(target->columns[i].name, statement->query->columns[j].name);
+    }
+    if (!fits)
+        sql_fail(error, statement->name_place.at, statement->name_place.end,
+            "the key of the result is not the PRIMARY KEY of %.*s", BYTES_ARG(statement->name));
+    return fits;
+}
+
 struct live_query *live_query_make(struct arena *arena, const struct sql_statement *statement,
     const struct sql_relation *output, struct sql_error *error)
 {
@@ -46,7 +67,7 @@ struct live_query *live_query_make(struct arena *arena, const struct sql_stateme
     struct sql_error direct = { 0 };
     *query = empty;
     if (live_plan_make(arena, statement, &query->plan, &direct) &&
-        live_parts_make(arena, query, &direct))
+        live_parts_make(arena, query, &direct) && check_target_key(query, &direct))
         return query;
     if (needs_window_store(&query->plan)) {
         sql_fail(error, direct.at, direct.end, "%s", direct.text);

@@ -204,6 +204,15 @@ static bool check_columns(const struct sql_statement *statement, struct sql_erro
     return !*error->text;
 }
 
+/* Return whether the records' key consists of exactly the columns that have `is_key`. */
+static bool declares_key(const struct live_plan *plan)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < plan->statement->query->column_count; i++)
+        count += plan->is_key[i];
+    return plan->key_selected && (count == live_key_parts(plan) || plan->statement->dialect_7);
+}
+
 bool sql_output_write(
     struct out *out, const struct sql_statement *statement, struct sql_error *error)
 {
@@ -223,7 +232,7 @@ bool sql_output_write(
         sql_name_write(out, query->columns[i].name);
         out_text(out, " ");
         sql_type_write(out, query->columns[i].type);
-        if (live->plan.is_key[i] && live->plan.key_selected)
+        if (live->plan.is_key[i] && declares_key(&live->plan))
             out_text(out, " PRIMARY KEY");
     }
     out_text(out, ") WITH (topic = ");

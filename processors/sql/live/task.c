@@ -193,11 +193,11 @@ static bool write_key(struct live_task *task, int64_t rank)
     task->key.len = 0;
     for (size_t i = 0; i < count; i++)
         values[i] = sql_run(plan->keys[i], &task->frame);
-    if (!rank)
+    if (!plan->rank_key.name.data)
         return live_encode_key(task, (struct sql_row){ plan->key_columns, values, count });
     if (count)
         memcpy(columns, plan->key_columns, count * sizeof(*columns));
-    columns[count] = plan->query->columns[plan->top.item];
+    columns[count] = plan->rank_key;
     values[count++] = value_int(rank);
     return live_encode_key(task, (struct sql_row){ columns, values, count });
 }

@@ -105,6 +105,24 @@ def test_queries_keep_their_dialect_as_long_as_their_state():
         assert sql(broker, "SELECT name FROM system.queries WHERE dialect <> 7") == [{"name": "by_key"}]
 
 
+def test_new_queries_do_not_trust_a_key_without_its_row_number():
+    with unpacked() as broker:
+        # The hint gives the table the declaration and the keys that the release gave it.
+        sql(broker, "/*+ dialect 7 */ CREATE TABLE newest AS SELECT shop, id FROM (SELECT shop, id, ROW_NUMBER() OVER"
+            " (PARTITION BY shop ORDER BY id DESC) AS rn FROM e) WHERE rn = 1")
+        join = "AS SELECT s.id, n.id AS newest FROM {} s JOIN newest n ON n.shop = s.{}"
+        refused = harness.millrace("sql", "--socket", broker.socket, "CREATE STREAM j " + join.format("e", "shop"),
+                                   check=False)
+        assert refused.returncode == 1 and b"has no PRIMARY KEY" in refused.stderr, refused
+        sql(broker, "CREATE TABLE j " + join.format("shops", "id"))
+
+        def joined():
+            broker.pass_time(20)
+            return sql(broker, "SELECT * FROM j ORDER BY id") == [
+                {"id": "s0", "newest": 39}, {"id": "s1", "newest": 37}, {"id": "s2", "newest": 38}]
+        harness.wait_until(joined, what="the join of the tables")
+
+
 if __name__ == "__main__":
     if sys.argv[1:] == ["write"]:
         write()

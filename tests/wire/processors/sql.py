@@ -90,6 +90,8 @@ def test_changed_query_takes_the_place_of_the_old_one() -> None:
     topic = with_posts(broker)
     sql(broker, f'CREATE STREAM c FROM TOPIC "{topic}"; CREATE TABLE counts AS SELECT "user", COUNT(*) AS n FROM c'
         ' GROUP BY "user"')
+    said = sql(broker, 'CREATE OR REPLACE TABLE counts AS SELECT "user", 2 * COUNT(*) AS n FROM c GROUP BY "user"')
+    assert b"keep their old values" in said.stdout + said.stderr, said
     refused = sql(broker, "CREATE OR REPLACE TABLE counts AS SELECT id, COUNT(*) AS n FROM c GROUP BY id", check=False)
     assert refused.returncode == 1 and b"a change of GROUP BY" in refused.stderr, refused.stderr
     statements = refused.stderr.decode().split(":\n", 1)[1]

@@ -155,6 +155,8 @@ static void use_own_key(
     plan->key_selected = !key->raw;
     for (size_t i = 0; i < key->count && !key->raw; i++) {
         struct sql_column column = key->parts[i].column;
+        if (key->parts[i].slot < plan->query->column_count) /* as the declaration names it */
+            column.name = plan->query->columns[key->parts[i].slot].name;
         bool taken = false;
         for (size_t j = 0; j < key->count && key->parts[i].slot == NO_SLOT; j++)
             taken |= (j < i || key->parts[j].slot != NO_SLOT) &&

@@ -60,11 +60,11 @@ static void emit_rank(struct stage_run *run, const struct ranks *ranks, struct b
     const struct stage *stage = &ranks->stage;
     struct stage_row row;
     struct sql_value *key =
-        stage_partition_values(run, &ranks->partition, partition, stage->key.count);
+        stage_partition_values(run, &ranks->partition, partition, ranks->partition.count + 1);
     if (!key || !stage_read_row(run, stage->inputs[0], stored, &row))
         return;
     struct sql_value *values = stage_widen(run, row.values, stage->width - 1, stage->width);
-    values[stage->width - 1] = key[stage->key.count - 1] = value_int((int64_t)rank);
+    values[stage->width - 1] = key[ranks->partition.count] = value_int((int64_t)rank);
     if (ranks->final)
         row.time = stage_window_time(stage, &ranks->partition, key);
     row.values = values;
@@ -184,8 +184,10 @@ void stage_add_ranks(struct stage_builder *builder, struct stage_input *input,
             continue;
         keep_window(stage, &before->columns[slot]);
     }
-    stage_add_key_part(builder, &stage->key, call, before->width);
-    stage->key.parts[over->partition_count].column.name = bytes_text("rank");
+    if (limit > 1 || !over->partition_count) {
+        stage_add_key_part(builder, &stage->key, call, before->width);
+        stage->key.parts[over->partition_count].column.name = bytes_text("rank");
+    }
     input->stage = stage;
     stage_add_name(builder, input, NULL, call, before->width);
     out_printf(&builder->shape, "%zu ", limit);

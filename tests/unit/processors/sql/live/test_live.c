@@ -147,8 +147,8 @@ TEST(live, keeps_the_first_rows)
         { "CREATE TABLE out AS SELECT \"user\", id FROM (SELECT \"user\", id, ROW_NUMBER() OVER "
           "(PARTITION BY \"user\" ORDER BY id DESC) AS rn FROM posts) WHERE rn = 1",
             FORM_TABLE,
-            "out {\"rn\":1,\"user\":\"ann\"} {\"user\":\"ann\",\"id\":3}\n"
-            "out {\"rn\":1,\"user\":\"bob\"} {\"user\":\"bob\",\"id\":2}\n" },
+            "out ann {\"user\":\"ann\",\"id\":3}\n"
+            "out bob {\"user\":\"bob\",\"id\":2}\n" },
         { "CREATE TABLE out AS SELECT \"user\", s FROM (SELECT window_start, \"user\", SUM(id) AS "
           "s, "
           "ROW_NUMBER() OVER (PARTITION BY window_start ORDER BY SUM(id) DESC) AS rn FROM "
