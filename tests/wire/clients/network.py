@@ -551,7 +551,8 @@ def test_control_takes_no_nonsense():
             head = b"POST /v1/processors HTTP/1.1\r\nContent-Length: %d\r\n\r\n" % len(body)
             code, answer = control(broker, head + body)
             assert code == 400 and "JSON" in answer["error"], (code, answer)
-        huge = b"POST /v1/processors HTTP/1.1\r\nContent-Length: 3000000\r\n\r\n" + b" " * 300000
+        # One byte beyond the limit, so that the broker has read all that was sent when it closes the connection.
+        huge = b"POST /v1/processors HTTP/1.1\r\nContent-Length: 3000000\r\n\r\n" + b" " * (1280 * 1024 + 1)
         assert control(broker, huge)[0] == 413
         assert answers(broker)
 
