@@ -13,7 +13,7 @@
  * Only LOAD and RUN have an answer, and the broker sends nothing while it waits for one. The broker
  * has a proxy of each task: see task/proxy.h.
  *
- * A worker that LOAD tells to execute statements continues with those of statements/messages.h.
+ * If LOAD asks for statements, the worker continues with those of statements/messages.h.
  *
  * To add a field or a message, raise PROTOCOL_VERSION: both sides refuse any other version. The two
  * sides' versions differ only if an embedding program starts a worker program of another version.

@@ -106,7 +106,7 @@ bool op_test(struct sql_op *op, const struct exprs *conditions);
 /* Append the values of expressions as a key. */
 void exprs_write_key(const struct exprs *exprs, struct sql_frame *frame, struct out *key);
 
-/* Tells whether stored rows are still valid for the current row of the outer queries. */
+/* Shows whether stored rows are still valid for the current row of the outer queries. */
 struct outer_watch {
     struct exprs columns; /* of outer queries, on which the rows depend */
     struct out *last, *now;

@@ -200,7 +200,7 @@ static bool is_implied(const struct stage *stage, size_t count, size_t at)
     return false;
 }
 
-/* Return a FROM that tells values.c which order the rows of a stage have: none if they change, that
+/* Return a FROM that shows values.c which order the rows of a stage have: none if they change, that
  * of the offsets if they are those of one stream, and otherwise that of their times. */
 static struct sql_from *from_like(struct stage_builder *builder, const struct stage *stage)
 {
