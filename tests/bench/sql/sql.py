@@ -36,12 +36,11 @@ import typing
 
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parents[1] / "wire" / "lib"), str(HERE.parents[1] / "wire" / "jvm"),
-                str(HERE.parent), str(HERE.parent / "compare")]
+                str(HERE.parent)]
 import duck
 import harness
 import processors
 from broker import WARM_MB, warm
-from sides import children
 from spark_flink import OPENS
 
 STREAMS = ["q0", "q1", "q2", "q5", "q7", "q11", "q12", "q18", "q19", "q20", "q21", "q22"]
@@ -206,7 +205,7 @@ class Millrace(Side):
         return [json.loads(line) for line in self.sql("--json", text).splitlines()]
 
     def pids(self) -> list[int]:
-        return list(children(self.broker.pid))
+        return []  # broker_seconds counts the workers
 
 
 class Flink(Side):
