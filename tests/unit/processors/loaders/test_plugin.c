@@ -250,8 +250,8 @@ TEST(plugin, the_suffix_chooses_the_loader)
     cr_assert_eq(plugin_open(&plugin, place.file, place.dir, error, sizeof(error)), 0, "%s", error);
     cr_assert_str_eq(plugin.module->processors[0]->name, "b");
     cr_assert_str_eq(strrchr(plugin.path, '.'), ".sql");
-    cr_assert_not(plugin_needs_isolation(plugin.path));
-    cr_assert(plugin_needs_isolation("a.sql/b") && plugin_needs_isolation("a.so.1"));
+    cr_assert_not(plugin_is_native(plugin.path));
+    cr_assert(plugin_is_native("a.sql/b") && plugin_is_native("a.so.1"));
     plugin_close(&plugin);
     end(&place);
 }

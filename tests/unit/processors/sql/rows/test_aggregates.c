@@ -68,8 +68,8 @@ static void check_everywhere(const struct sql_topics *topics, const struct examp
     size_t count, const char *relation)
 {
     static const char *const windows[] = { DAYS, DAYS " EMIT FINAL",
-        "TABLE(SESSION(TABLE t, DESCRIPTOR(_ts), INTERVAL '1' HOUR)) GROUP BY window_start, "
-        "window_end EMIT FINAL" };
+        ("TABLE(SESSION(TABLE t, DESCRIPTOR(_ts), INTERVAL '1' HOUR)) GROUP BY window_start, "
+         "window_end EMIT FINAL") };
     for (size_t i = 0; i < count; i++) {
         char *query = mem_printf("SELECT ARRAY[%s] FROM %s", examples[i].call, relation);
         char *expected = mem_printf("[%s]\n", examples[i].result);
