@@ -73,6 +73,11 @@ def test_random_queries_equal_duckdb():
                 load(broker, oracle, rng)
             query, kind = maker.statement()
             outcome, detail = compare(broker, oracle, query, kind)
+            if outcome == "wrong":  # DuckDB's optimizer has faults, such as with NOT EXISTS over two inequalities
+                oracle.execute("PRAGMA disable_optimizer")
+                if compare(broker, oracle, query, kind)[0] == "equal":
+                    outcome = "equal without DuckDB's optimizer"
+                oracle.execute("PRAGMA enable_optimizer")
             outcomes[outcome] += 1
             if outcome == "wrong":
                 wrong.append((len(query[0]), f"query {number}: {query[0]}\n  {detail}"))
