@@ -169,11 +169,6 @@ struct sql_window {
     struct sql_expr **partition; /* of SESSION */
     size_t partition_count;
     bool implied; /* ksqlDB's form: GROUP BY contains the window without naming it */
-    /* Set by bind.h for SESSION in ksqlDB's form and in dialect 7: WHERE chooses the records first,
-     * and without PARTITION BY each group has its own sessions. */
-    bool per_group;
-    /* The WHERE of the subquery that the window was made over, after live/flatten.h; or NULL. */
-    const struct sql_expr *input_filter;
 };
 
 enum sql_from_kind { FROM_NAME, FROM_QUERY, FROM_UNNEST, FROM_FILE };

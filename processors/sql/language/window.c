@@ -29,7 +29,6 @@ void bind_window_bounds(struct sql_binder *binder, struct sql_window *window)
     /* A session ends one gap after its last record in Flink, and with that record in ksqlDB. */
     if (window->kind == WINDOW_SESSION)
         window->end_gap_ms = binder->dialect_7 ? 1 : window->implied ? 0 : window->size_ms;
-    window->per_group = window->implied || binder->dialect_7;
     if (window->size_ms < 1)
         bind_fail(binder, window->place, "a window must have a size of 1 ms or more");
     else if (window->kind == WINDOW_HOP && window->step_ms > window->size_ms)
@@ -44,19 +43,4 @@ int64_t sql_window_default_grace(const struct sql_window *window, const struct s
     /* ksqlDB keeps the old default of Kafka Streams: the size or gap and the grace make a day. */
     bool waits = window->implied && query->emit != EMIT_FINAL && !query->dialect_7;
     return waits && window->size_ms < ISO_MS_PER_DAY ? ISO_MS_PER_DAY - window->size_ms : 0;
-}
-
-bool sql_keeps_sessions(const struct sql_from *from, const struct sql_expr *expr, bool joined)
-{
-    const struct sql_window *window = &from->window;
-    if (!expr || expr == window->input_filter)
-        return true;
-    for (size_t i = 0; i < window->partition_count; i++) {
-        if (sql_expr_equal(window->partition[i], expr))
-            return true;
-    }
-    bool keeps = expr->kind == EXPR_COLUMN ? joined && expr->from != from : !expr->query;
-    for (size_t i = 0; i < expr->arg_count && keeps; i++)
-        keeps = sql_keeps_sessions(from, expr->args[i], joined);
-    return keeps;
 }

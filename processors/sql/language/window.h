@@ -28,8 +28,5 @@ static inline int64_t sql_window_bound(const struct sql_window *window, int64_t 
 
 /* Return the grace of a window whose query states none. */
 int64_t sql_window_default_grace(const struct sql_window *window, const struct sql_query *query);
-/* Return whether an expression has one value for all rows of a partition of SESSION, so that it can
- * choose rows before the sessions are made. `joined`: the columns of other relations have, too. */
-bool sql_keeps_sessions(const struct sql_from *from, const struct sql_expr *expr, bool joined);
 
 #endif

@@ -95,7 +95,6 @@ static void move_window(struct arena *arena, const struct sql_from *from, struct
     to->columns = columns;
     to->used = used;
     to->window = from->window;
-    to->window.input_filter = inner->where;
     to->window_column = (uint32_t)width;
     replace_columns(to->window.time, from, inner);
     for (size_t i = 0; i < to->window.partition_count; i++)

@@ -160,46 +160,14 @@ static bool plan_window(struct planner *planner)
     return true;
 }
 
-/* Check that sessions get all their records, although the engine joins and filters first. */
-static bool check_session_input(struct planner *planner)
-{
-    const struct sql_from *first = planner->plan->window;
-    const struct sql_expr *where = planner->plan->query->where;
-    bool by_partition = true;
-    for (const struct sql_from *from = first->next; from; from = from->next) {
-        bool same = !from->as_of && from->before_ms < 0 &&
-                    sql_keeps_sessions(first, from->on, by_partition) &&
-                    sql_keeps_sessions(first, from->expr, by_partition);
-        if (!same && from->join != JOIN_LEFT)
-            return refuse(planner, from->place,
-                "in a continuous query, a join must not take records from a SESSION: write LEFT "
-                "JOIN, join by the columns of PARTITION BY, or create a stream of the join first");
-        by_partition &= same;
-    }
-    return sql_keeps_sessions(first, where, by_partition) ||
-           refuse(planner, first->window.place,
-               "in a continuous query, WHERE after SESSION can use only PARTITION BY; to filter "
-               "first, "
-               "write WITH name AS (SELECT ... WHERE ...) and SESSION(TABLE name ...)");
-}
-
 /* Check that a session's PARTITION BY equals GROUP BY: the engine makes sessions per group. */
 static bool check_session(struct planner *planner)
 {
     const struct live_plan *plan = planner->plan;
     const struct sql_window *window = plan->window ? &plan->window->window : NULL;
     size_t found = 0;
-    if (!window)
+    if (!window || !window->partition_count)
         return true;
-    bool of_partition = window->kind == WINDOW_SESSION && !window->per_group;
-    if (of_partition && !check_session_input(planner))
-        return false;
-    if (!window->partition_count)
-        return !of_partition || !plan->key_group_count ||
-               refuse(planner, window->place,
-                   "in a continuous query, each group has its own sessions: write SESSION(TABLE "
-                   "name "
-                   "PARTITION BY ..., ...) with the columns of GROUP BY");
     for (size_t i = 0; i < window->partition_count; i++) {
         for (size_t j = 0; j < plan->key_group_count; j++)
             found += sql_expr_equal(window->partition[i], plan->query->groups[plan->key_groups[j]]);

@@ -10,7 +10,6 @@
 #include <errno.h>
 
 #include "processors/sql/adhoc/operators/plan.h"
-#include "processors/sql/language/window.h"
 
 enum {
     RELATIONS_MAX = 64, /* see struct needs */
@@ -180,15 +179,14 @@ static struct exprs take_before_sessions(
         size_t at = 0;
         while (at < where.count && where.items[at] != conditions->items[i])
             at++;
-        bool early =
-            at < where.count && precedes_window(joining, from, conditions->items[i]) &&
-            (from->window.per_group || sql_keeps_sessions(from, conditions->items[i], false));
+        bool early = at < where.count && precedes_window(joining, from, conditions->items[i]);
         exprs_add(joining->executor, early ? &before : &after, conditions->items[i]);
     }
     *conditions = after;
     return before;
 }
 
+/* Without PARTITION BY, each group has its own sessions. */
 static struct sql_op *plan_sessions(
     struct joining *joining, const struct relation *relation, struct sql_op *input)
 {
@@ -198,8 +196,7 @@ static struct sql_op *plan_sessions(
     struct exprs keys = { 0 };
     for (size_t i = 0; i < window->partition_count; i++)
         exprs_add(joining->executor, &keys, window->partition[i]);
-    for (size_t i = 0; i < query->group_count && window->per_group && !window->partition_count;
-         i++) {
+    for (size_t i = 0; i < query->group_count && !window->partition_count; i++) {
         if (precedes_window(joining, from, query->groups[i]))
             exprs_add(joining->executor, &keys, query->groups[i]);
     }

@@ -115,39 +115,13 @@ TEST(pitfalls, numeric_without_a_precision_keeps_the_digits)
 
 #define SESSIONS(table) " FROM TABLE(SESSION(TABLE " table ", DESCRIPTOR(_ts), 2 SECONDS)) "
 #define STARTS          "SELECT k, UNIX_MILLIS(window_start)"
-#define COUNTS          "CREATE TABLE o AS SELECT COUNT(*) AS c"
-#define BY_K            " GROUP BY k, window_start"
 
-TEST(pitfalls, sessions_come_before_where_and_groups)
+TEST(pitfalls, sessions_come_after_where_and_groups_of_their_own_query)
 {
     static const struct example examples[] = {
-        { STARTS SESSIONS("e") "WHERE k = 'b'", "b|1000\n" },
-        { STARTS SESSIONS("e") BY_K, "a|1000\nb|1000\n" },
-        { STARTS SESSIONS("e PARTITION BY n > 0") "WHERE n > 0 AND n = 3", "a|1000\n" },
-        { STARTS SESSIONS("e PARTITION BY k") "WHERE k = 'a'", "a|1000\na|5000\n" },
-        { STARTS " FROM e WINDOW SESSION (2 SECONDS) WHERE n > 1 GROUP BY k", "a|5000\nb|3000\n" },
-        { SQL_DIALECT_7 STARTS SESSIONS("e") "WHERE n > 1" BY_K, "a|5000\nb|3000\n" },
-    };
-    check_examples(examples, ARRAY_COUNT(examples));
-}
-
-TEST(pitfalls, continuous_sessions_need_all_records_of_their_partition)
-{
-    static const char filters[] = "error: WITH name AS";
-    static const char b[] =
-        "o {\"k\":\"b\",\"window_start\":\"1970-01-01T00:00:03.000Z\"} {\"c\":1}\n";
-    static const struct example examples[] = {
-        { COUNTS SESSIONS("e") BY_K, "error: SESSION(TABLE name PARTITION BY" },
-        { COUNTS SESSIONS("e PARTITION BY k") "WHERE n = 2" BY_K, filters },
-        { COUNTS " FROM (SELECT *" SESSIONS("e PARTITION BY k") ") WHERE n = 2" BY_K, filters },
-        { COUNTS SESSIONS("e PARTITION BY k") "JOIN names ON id = CAST(n AS VARCHAR)" BY_K,
-            "error: LEFT JOIN" },
-        { COUNTS SESSIONS("e PARTITION BY k") "JOIN names ON id = k WHERE m > 0" BY_K, "" },
-        { COUNTS SESSIONS("e PARTITION BY k") "WHERE UPPER(k) = 'B'" BY_K, b },
-        { "CREATE TABLE o AS WITH w AS (SELECT k, _ts FROM e WHERE n > 1) SELECT COUNT(*) AS "
-          "c" SESSIONS("w PARTITION BY k") "WHERE k = 'b'" BY_K,
-            b },
-        { SQL_DIALECT_7 COUNTS SESSIONS("e") "WHERE n = 2" BY_K, b },
+        { STARTS SESSIONS("e") "WHERE k = 'b'", "b|3000\n" },
+        { STARTS SESSIONS("e") "GROUP BY k, window_start", "a|1000\na|5000\nb|3000\n" },
+        { STARTS " FROM (SELECT *" SESSIONS("e") ") WHERE k = 'b'", "b|1000\n" },
     };
     check_examples(examples, ARRAY_COUNT(examples));
 }

@@ -463,7 +463,7 @@ static void make_groups(struct maker *maker)
         write_tables(maker);
     } else if (form == LIVE_SESSIONS) { /* both engines make sessions of the stream's own columns */
         see_stream(maker);
-        out_text(&from, " FROM s WINDOW SESSION (6 SECONDS)");
+        out_text(&from, " FROM SESSION(TABLE s, DESCRIPTOR(_ts), INTERVAL '6' SECOND) AS s");
     } else {
         write_stream(
             maker, form == LIVE_WINDOWS ? windows[below(maker, ARRAY_COUNT(windows))] : "s");
