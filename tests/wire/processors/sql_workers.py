@@ -129,6 +129,7 @@ def test_killed_worker_fails_only_its_statement() -> None:
         do(broker, "SELECT 1")
         for pid in workers(broker, "statements"):  # the one of the cursor, and those that are idle
             os.kill(pid, signal.SIGKILL)
+            harness.wait_until(lambda: (stat(pid) or "Z")[0] == "Z", what="the worker has ended")
         status, answer = broker.ask("POST", f"/v1/sql/{page['next']}", {})
         assert status == 503 and "SIGKILL" in answer["error"], answer
         assert rows(broker, "SELECT 2") == [[2]]
@@ -253,11 +254,11 @@ def test_watchdog_lets_a_query_wait_for_its_registry() -> None:
         properties = f"WITH (format = 'avro', registry = 'http://127.0.0.1:{registry.getsockname()[1]}')"
         script = broker.directory / "waits.sql"
         script.write_text(f"CREATE STREAM t (n BIGINT) {properties}; CREATE STREAM o AS SELECT n FROM t")
-        processors.load(broker, script, "o", record_timeout_ms=1000)
+        processors.load(broker, script, "o", record_timeout_ms=3000)
         harness.kcat(broker, "-P", "-t", "t", input=b"\0\0\0\0\1\2")
         with registry.accept()[0]:
             pids = workers(broker, "waits.sql")
-            status, answer = ask(broker, f"CREATE STREAM s {properties}", timeout_ms=1600)  # outlasts that limit
+            status, answer = ask(broker, f"CREATE STREAM s {properties}", timeout_ms=4000)  # outlasts that limit
             assert status == 503 and "has taken too long" in answer["error"], answer
             assert pids and workers(broker, "waits.sql") == pids, broker.log_text()
 
@@ -265,7 +266,7 @@ def test_watchdog_lets_a_query_wait_for_its_registry() -> None:
 def test_late_and_skipped_records_are_shown() -> None:
     shown = "SELECT name, late, dropped, dead FROM system.queries"
     expected = [["counts", 1, 0, 1], ["kept", 0, 1, 0], ["staged", 1, 0, 1], ["sums", 0, 1, 0]]
-    with harness.Broker() as broker:
+    with harness.Broker({"log.retention.ms": -1}) as broker:
         do(broker, "CREATE STREAM t (n BIGINT)")
         do(broker, "CREATE TABLE u (k VARCHAR PRIMARY KEY, n BIGINT) WITH (topic = 't')")
         records = [{"key": f"k{i}", "timestamp": 1700000000000 + minutes * 60000, "value": {"n": n}}
