@@ -281,7 +281,9 @@ struct choice {
 static void consider(void *context, const struct sql_function *function)
 {
     struct choice *choice = context;
-    if (!word_equal(choice->expr->names[0], function->name))
+    struct bytes name = choice->expr->names[0];
+    if (!name.len || (name.data[0] | 0x20) != (*function->name | 0x20) || /* rules most rows out */
+        !word_equal(name, function->name))
         return;
     choice->exists = true;
     if (function->not_in_dialect_7 && choice->binder->dialect_7)

@@ -21,7 +21,7 @@ static void set_whole(struct sql_parser *parser, struct sql_expr *literal, sql_w
 
 void parse_number_value(struct sql_parser *parser, struct sql_expr *literal)
 {
-    struct bytes text = parser->token->text;
+    struct bytes text = bytes_or_empty(parser->token->text); /* null after an error */
     char copy[NUMBER_SIZE] = "";
     sql_wide number;
     if (text.len >= sizeof(copy)) {
