@@ -72,8 +72,8 @@
  *             `size`, functions at the end of mr_host, new values, new flag bits. Set `size` to the
  *             sizeof of the struct that you compile with. Set reserved members (rsv) and members
  *             that you do not use to zero. mr_buf, mr_kv, mr_rec, mr_row and mr_out are passed in
- *             arrays, so their size never changes within a major version. [0.2] marks what came
- *             with version 0.2.
+ *             arrays, so their size never changes within a major version. [0.2] and [0.3] mark
+ *             what came with these versions.
  *
  * SETTINGS. `millrace process load FILE.so --config KEY=VALUE` sets the keys that the processor
  * declares, and these, with their defaults in parentheses:
@@ -117,7 +117,7 @@ extern "C" {
 #endif
 
 #define MR_ABI_MAJOR 0
-#define MR_ABI_MINOR 2
+#define MR_ABI_MINOR 3
 #define MR_MAGIC     0x3130524Du
 #define MR_ENTRY     "mr_module_v0"
 
@@ -641,7 +641,8 @@ typedef struct {
 typedef struct {
     uint32_t magic, size;  /* MR_MAGIC, sizeof(mr_module) */
     uint16_t major, minor; /* MR_ABI_MAJOR, MR_ABI_MINOR: the version of this header */
-    /* The lowest minor version of the host that the module works with. */
+    /* The lowest minor version of the host that the module works with. MR_MODULE sets it to the
+     * version of this header. */
     uint16_t needs_minor;
     uint16_t rsv;
     const char *name, *version, *license;
