@@ -12,6 +12,17 @@
  *     timed_table                          MR_STORE_TIMED                            timed_table.h
  *     windows, sessions, slides            MR_STORE_WINDOW* by the kind of window    window_store.h
  *     timers                               the timers of the task                    timers.h
+ *
+ * STATE ON DISK
+ *   When the state of a task outgrows its memory, the task gives each store a map on disk
+ *   (`attach`), and from then on calls `flush` and `evict` from time to time. Memory is then a
+ *   cache and a write buffer over the map. These three are called only between two write batches,
+ *   when the undo log is empty and no scan is open; this includes between two calls of `restore`,
+ *   and while the rows of a window are passed to the plugin over several write batches. The undo
+ *   log never touches the map.
+ *   After a restart, a new store is attached to the map of some earlier flush, and `restore` gets
+ *   only the changelog records that came after that flush. The task keeps these in the changelog.
+ *   The map can be lost, so `each_change` and `changelog_start` cover the rows on disk, too.
  */
 #ifndef PROCESSORS_STATE_STORE_H
 #define PROCESSORS_STATE_STORE_H
@@ -44,6 +55,7 @@ struct store_row {
 
 typedef void store_row_fn(void *context, const struct store_row *row);
 
+struct disk_map;
 struct store_ops;
 struct store_read;
 
@@ -84,6 +96,18 @@ struct store_ops {
      * NULL if the row has no key. If this member is NULL, the whole changelog key is the row's
      * key. */
     struct bytes (*own_key)(struct bytes changelog_key);
+
+    /* The next three are NULL if this kind of store stays in memory. See STATE ON DISK. */
+
+    /* Start to use `map`, which outlives the store. Called at most once. If the map is new
+     * (disk_map_meta), all rows of the store count as changed. Otherwise the store is new, and
+     * continues from the flush that wrote the map. Returns -EBADMSG if it can't. */
+    int (*attach)(struct state_store *store, struct disk_map *map);
+    /* Write what has changed since the last flush into the map, and call disk_map_set_meta. */
+    void (*flush)(struct state_store *store);
+    /* Free rows until `bytes` is at most `keep`, or as low as it can be. It is fine to free them
+     * all. Called only right after a flush has been committed, so no row has changed. */
+    void (*evict)(struct state_store *store, size_t keep);
 };
 
 #endif

@@ -27,7 +27,7 @@ ORDER = {
     "processors": ["include", "examples", "remote", "plugin", "state", "task", "loop", "sql", "loaders", "isolation",
                    "driver", "engine"],
     "processors/include": ["millrace"],
-    "processors/state": [".", "tables", "windows"],
+    "processors/state": ["disk", ".", "tables", "windows"],
     "processors/sql": ["time", "language", "functions", "rows", "catalog", "live", "adhoc", "session"],
     "processors/isolation": [". statements"],
     "processors/sql/language": [". parse bind"],
