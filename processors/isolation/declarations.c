@@ -56,6 +56,7 @@ static void write_window(struct out *out, const void *declaration)
     out_u16(out, window->emit);
     out_u64(out, window->size_ms);
     out_u64(out, window->step_ms);
+    out_u64(out, window->offset_ms);
     out_u64(out, window->grace_ms);
     out_u64(out, window->every_ms);
     out_u64(out, window->top);
@@ -176,6 +177,7 @@ static const void *read_window(struct source *from)
     window.emit = cursor_u16(&from->fields);
     window.size_ms = cursor_i64(&from->fields);
     window.step_ms = cursor_i64(&from->fields);
+    window.offset_ms = cursor_i64(&from->fields);
     window.grace_ms = cursor_i64(&from->fields);
     window.every_ms = cursor_i64(&from->fields);
     window.top = cursor_i64(&from->fields);

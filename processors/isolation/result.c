@@ -244,10 +244,11 @@ static bool is_same_store(const struct store_spec *spec, const struct task_check
         return false;
     if (saved->version == last->version)
         return saved->kind == last->kind && saved->size_ms == last->size_ms &&
-               saved->step_ms == last->step_ms;
+               saved->step_ms == last->step_ms && saved->offset_ms == last->offset_ms;
     return saved->kind == spec->decl->kind && saved->version == spec->decl->version &&
            saved->size_ms == (spec->window ? spec->window->size_ms : 0) &&
-           saved->step_ms == (spec->window ? spec->window->step_ms : 0);
+           saved->step_ms == (spec->window ? spec->window->step_ms : 0) &&
+           saved->offset_ms == (spec->window ? spec->window->offset_ms : 0);
 }
 
 static const char *check_stores(struct task *task, const struct task_checkpoint *checkpoint)

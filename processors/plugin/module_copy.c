@@ -23,7 +23,7 @@ enum {
     MODULE_SIZE = sizeof(mr_module),
     INPUT_SIZE = sizeof(mr_in_decl),
     OUTPUT_SIZE = sizeof(mr_out_decl),
-    WINDOW_SIZE = sizeof(mr_win_decl),
+    WINDOW_SIZE = offsetof(mr_win_decl, offset_ms),
     CONF_SIZE = sizeof(mr_conf_decl),
     STORE_SIZE = offsetof(mr_store_decl, merge),
     PROCESSOR_SIZE = offsetof(mr_processor, data),

@@ -265,7 +265,8 @@ static int set_window(struct parse *parse, const struct setting *given, const ch
             const char *name;
             int64_t *to;
         } fields[] = { { "size.ms", &window->size_ms }, { "step.ms", &window->step_ms },
-            { "grace.ms", &window->grace_ms }, { "every.ms", &window->every_ms } };
+            { "grace.ms", &window->grace_ms }, { "every.ms", &window->every_ms },
+            { "offset.ms", &window->offset_ms } };
         for (size_t j = 0; j < ARRAY_COUNT(fields); j++) {
             if (strcmp(field, fields[j].name) == 0)
                 return parse_number(given->value, QUANTITY_DURATION, fields[j].to)
@@ -275,8 +276,8 @@ static int set_window(struct parse *parse, const struct setting *given, const ch
                            : 0;
         }
         return settings_refuse(parse,
-            "%s: unknown key; a window has .size.ms, .step.ms, .grace.ms, .emit, .every.ms and "
-            ".top",
+            "%s: unknown key; a window has .size.ms, .step.ms, .offset.ms, .grace.ms, .emit, "
+            ".every.ms and .top",
             given->key);
     }
     return settings_refuse(
@@ -317,11 +318,25 @@ static int check_window_size(
     if (window->step_ms == 0 || decl->kind != MR_WIN_HOP)
         window->step_ms = window->size_ms;
     if (window->step_ms < 1 || window->step_ms > window->size_ms ||
-        window->size_ms / window->step_ms > 1000)
+        (window->size_ms - 1) / window->step_ms >= WINDOW_STEPS_MAX)
         return settings_refuse(parse,
-            "window '%s': step of %lld ms: expected 1 ms to the size (%lld ms), and at least a "
-            "thousandth of the size",
-            decl->name, (long long)window->step_ms, (long long)window->size_ms);
+            "window '%s': step of %lld ms: expected 1 ms to the size (%lld ms), and at most %d "
+            "steps in a window",
+            decl->name, (long long)window->step_ms, (long long)window->size_ms, WINDOW_STEPS_MAX);
+    return 0;
+}
+
+/* Check the offset of a window, and reduce it to less than one step. */
+static int check_window_offset(
+    struct parse *parse, const mr_win_decl *decl, struct window_spec *window)
+{
+    if (window->offset_ms && decl->kind != MR_WIN_TUMBLE && decl->kind != MR_WIN_HOP)
+        return settings_refuse(
+            parse, "window '%s': only tumbling and hopping windows have an offset", decl->name);
+    if (window->offset_ms < -DAYS_400_MS || window->offset_ms > DAYS_400_MS)
+        return settings_refuse(parse, "window '%s': offset of %lld ms: expected -400 to 400 days",
+            decl->name, (long long)window->offset_ms);
+    window->offset_ms = (window->offset_ms % window->step_ms + window->step_ms) % window->step_ms;
     return 0;
 }
 
@@ -331,6 +346,8 @@ static int check_windows(struct parse *parse)
         const mr_win_decl *decl = parse->settings->processor->windows[i];
         struct window_spec *window = &parse->settings->windows[i];
         int r = check_window_size(parse, decl, window);
+        if (r == 0)
+            r = check_window_offset(parse, decl, window);
         if (r)
             return r;
         if (window->grace_ms < 0 || window->grace_ms > DAYS_400_MS)
@@ -487,7 +504,7 @@ static void settings_set_defaults(struct task_settings *settings, const mr_proce
     for (size_t i = 0; i < settings->window_count; i++) {
         const mr_win_decl *decl = processor->windows[i];
         settings->windows[i] = (struct window_spec){ decl->size_ms, decl->step_ms, decl->grace_ms,
-            (uint32_t)decl->top, decl->kind, decl->emit, decl->every_ms };
+            (uint32_t)decl->top, decl->kind, decl->emit, decl->every_ms, decl->offset_ms };
     }
     list_stores(settings, processor);
     for (size_t i = 0; i < settings->value_count; i++)

@@ -48,14 +48,19 @@
 /* The size of a window of the kind MR_WIN_ALL, which contains all valid times. */
 #define WINDOW_ALL_MS (INT64_C(1) << 61)
 
+/* The greatest size of a hopping window, in steps. The windows that contain a time are numbered
+ * with 16 bits. */
+enum { WINDOW_STEPS_MAX = 65000 };
+
 /* The size, step and grace of a window, and which results are reported. */
 struct window_spec {
     int64_t size_ms, step_ms; /* 1 <= step_ms <= size_ms */
     int64_t grace_ms;
-    uint32_t top;     /* return only this many keys, with the greatest numbers; 0: all */
-    uint16_t kind;    /* MR_WIN_* */
-    uint16_t emit;    /* MR_EMIT_* */
-    int64_t every_ms; /* for MR_EMIT_EVERY */
+    uint32_t top;      /* return only this many keys, with the greatest numbers; 0: all */
+    uint16_t kind;     /* MR_WIN_* */
+    uint16_t emit;     /* MR_EMIT_* */
+    int64_t every_ms;  /* for MR_EMIT_EVERY */
+    int64_t offset_ms; /* windows start this long after the multiples of step_ms; below step_ms */
 };
 
 enum { SETTINGS_WORKERS_MAX = 64 };

@@ -12,8 +12,9 @@
  *                   | i64 first_end | i64 stop_at }
  *   | u32 stores × { u16 len, name | u16 kind | u16 version | i64 size | i64 step
  *                   | uuid changelog | i64 log_start | i64 closed_end
- *                   | u16 window kind | u8 unreported | i64 old_end }
+ *                   | u16 window kind | u8 unreported | i64 old_end | i64 offset }
  *
+ * In version 3, a store ends after `old_end`.
  * Version 2 has no finish_at and finished, an input ends after `log unconfirmed`, and a store after
  * `closed_end`.
  * Version 1 has 5 counters (without `ahead`), and an input ends after `order seq`: every timestamp
@@ -73,6 +74,7 @@ void task_checkpoint_write(const struct task_checkpoint *checkpoint, struct out 
         out_u16(out, store->window_kind);
         out_u8(out, store->unreported);
         out_u64(out, store->old_end);
+        out_u64(out, store->offset_ms);
     }
 }
 
@@ -133,6 +135,7 @@ static void checkpoint_read_lists(
         store->window_kind = version < 3 ? 0 : cursor_u16(from);
         store->unreported = version < 3 ? false : cursor_u8(from);
         store->old_end = version < 3 ? -1 : cursor_i64(from);
+        store->offset_ms = version < 4 ? 0 : cursor_i64(from);
     }
 }
 

@@ -21,7 +21,7 @@
 #include "protocol/base/check.h"
 #include "protocol/kafka/uuid.h"
 
-enum { TASK_CHECKPOINT_VERSION = 3, TASK_CHECKPOINT_LISTS_MAX = 1 << 20 };
+enum { TASK_CHECKPOINT_VERSION = 4, TASK_CHECKPOINT_LISTS_MAX = 1 << 20 };
 
 /* The sort key (t, n) of a record: see ORDER OF THE RECORDS in task.h. */
 struct task_order {
@@ -67,6 +67,7 @@ struct task_checkpoint_store {
     /* While the store's rows are converted to a newer version: the changelog offset at which the
      * old rows end. Otherwise -1. */
     int64_t old_end;
+    int64_t offset_ms; /* of its windows: see struct window_spec */
 };
 
 /* Numbers of records since the processor was first loaded. */

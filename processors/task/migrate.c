@@ -21,6 +21,7 @@ struct migration *migration_create(const struct task_checkpoint_store *saved, co
     };
     migration->size_ms = saved->size_ms;
     migration->step_ms = saved->step_ms;
+    migration->offset_ms = saved->offset_ms;
     migration->window_kind = saved->window_kind;
     migration->old_end = saved->old_end;
     migration_create_rows(migration, saved->closed_end);
@@ -42,6 +43,7 @@ void migration_save(const struct migration *migration, struct task_checkpoint_st
     to->version = migration->old.version;
     to->size_ms = migration->size_ms;
     to->step_ms = migration->step_ms;
+    to->offset_ms = migration->offset_ms;
     to->window_kind = migration->window_kind;
     to->old_end = migration->old_end;
 }
@@ -49,7 +51,8 @@ void migration_save(const struct migration *migration, struct task_checkpoint_st
 bool migration_matches(const struct migration *migration, const struct task_checkpoint_store *saved)
 {
     return saved->kind == migration->old.kind && saved->version == migration->old.version &&
-           saved->size_ms == migration->size_ms && saved->step_ms == migration->step_ms;
+           saved->size_ms == migration->size_ms && saved->step_ms == migration->step_ms &&
+           saved->offset_ms == migration->offset_ms;
 }
 
 /* ---- the callback ---------------------------------------------------------------------------- */
@@ -71,7 +74,8 @@ const struct window_old *task_old_window(const struct task *task, const struct t
     const struct migration *migration = store->migration;
     const struct window_spec *spec = &store->windows->spec;
     bool has_slices = spec->kind != MR_WIN_SESSION && spec->kind != MR_WIN_SLIDE;
-    bool same_slices = spec->size_ms == migration->size_ms && spec->step_ms == migration->step_ms;
+    bool same_slices = spec->size_ms == migration->size_ms && spec->step_ms == migration->step_ms &&
+                       spec->offset_ms == migration->offset_ms;
     if (!task->current || spec->kind != migration->window_kind || (has_slices && !same_slices))
         return NULL;
     return &migration->windows[task->current - 1];

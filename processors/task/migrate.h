@@ -24,7 +24,7 @@ enum { MIGRATION_ROWS = 256 };
 
 struct migration {
     mr_store_decl old; /* only kind, version and name are set */
-    int64_t size_ms, step_ms;
+    int64_t size_ms, step_ms, offset_ms;
     uint16_t window_kind;
     int64_t old_end;   /* the old rows are before this offset of the changelog; -1: not known yet */
     int64_t new_begin; /* the new rows begin here */

@@ -129,7 +129,9 @@ static bool read_value(struct migration *migration, size_t index, mr_row *ret)
     if (key.len < suffix || !value.len)
         return false;
     ret->key.n -= suffix;
-    migration->times[index] = ret->win_start = (int64_t)be_get64(key.data + ret->key.n);
+    ret->win_start = (int64_t)be_get64(key.data + ret->key.n);
+    /* With an offset, the first slice begins before 1970. */
+    migration->times[index] = ret->win_start > 0 ? ret->win_start : 0;
     if (kind == MR_STORE_TIMED) {
         ret->value =
             value.data[0] ? buf(bytes_of(value.data + 1, value.len - 1)) : (mr_buf){ NULL, 0 };

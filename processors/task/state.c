@@ -64,6 +64,7 @@ static void update_saved_store(const struct task_store *store, struct task_check
         .version = store->spec->decl->version,
         .size_ms = windows ? windows->spec.size_ms : 0,
         .step_ms = windows ? windows->spec.step_ms : 0,
+        .offset_ms = windows ? windows->spec.offset_ms : 0,
         .changelog = saved->changelog,
         .log_start = store->log_start,
         .closed_end = windows ? windows->closed_end : WINDOWS_NONE_CLOSED,
@@ -134,6 +135,7 @@ static int apply_store_checkpoint(
     const mr_store_decl *decl = store->spec->decl;
     int64_t size_ms = store->windows ? store->windows->spec.size_ms : 0;
     int64_t step_ms = store->windows ? store->windows->spec.step_ms : 0;
+    int64_t offset_ms = store->windows ? store->windows->spec.offset_ms : 0;
     bool same_windows =
         !saved->window_kind || !store->windows || saved->window_kind == store->windows->spec.kind;
     if (migration_is_possible(task, store, saved)) {
@@ -147,6 +149,13 @@ static int apply_store_checkpoint(
             decl->name, saved->kind, saved->version, (long long)saved->size_ms,
             (long long)saved->step_ms, decl->kind, decl->version, (long long)size_ms,
             (long long)step_ms);
+        return -EINVAL;
+    } else if (saved->offset_ms != offset_ms) {
+        (void)task_fail(task,
+            "the state of store '%s' was written for windows with an offset of %lld ms, but the "
+            "offset is now %lld ms; to start without the old state, unload the processor with "
+            "--forget",
+            decl->name, (long long)saved->offset_ms, (long long)offset_ms);
         return -EINVAL;
     }
     if (store->windows)

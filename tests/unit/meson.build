@@ -150,6 +150,7 @@ unit_tests = {
   'processors/task/task_sessions': [processors_dep],
   'processors/task/task_tables': [processors_dep],
   'processors/task/task_time': [processors_dep],
+  'processors/task/task_windows': [processors_dep],
   'processors/task/task_timers': [processors_dep],
   'broker/authentication/changed_texts': [broker_dep],
   'broker/authentication/delegation_tokens': [client_dep],

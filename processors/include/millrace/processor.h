@@ -79,7 +79,7 @@
  * declares, and these, with their defaults in parentheses:
  *   input.TOPIC, output.TOPIC
  *                      another topic in place of the declared one
- *   window.NAME.size.ms, .step.ms, .grace.ms, .emit, .every.ms, .top
+ *   window.NAME.size.ms, .step.ms, .offset.ms, .grace.ms, .emit, .every.ms, .top
  *                      another value than the declared one; emit is final, changes or every
  *   store.NAME.ttl.ms  another time to live than the declared one
  *   start              earliest or latest: where to begin without a committed position (earliest)
@@ -555,19 +555,20 @@ enum {
     MR_EMIT_EVERY = 2,   /* [0.2] and when the watermark passes a multiple of every_ms */
 };
 /*
- * Windows start at multiples of step_ms since 1970. A window ends for a partition when a record of
- * this partition has the time end + grace_ms or later: then later records of the partition don't
- * count in it. The window closes, and `window` gets its rows, when the task's watermark reaches
- * end + grace_ms; a session closes size_ms later. An early result has the keys that have changed
- * since the last one, or the whole list if `top` is set. These keys in the configuration replace
- * the declared values: window.<name>.size.ms, .step.ms, .grace.ms, .emit, .every.ms and .top.
+ * Windows start at offset_ms plus multiples of step_ms since 1970. A window ends for a partition
+ * when a record of this partition has the time end + grace_ms or later: then later records of the
+ * partition don't count in it. The window closes, and `window` gets its rows, when the task's
+ * watermark reaches end + grace_ms; a session closes size_ms later. An early result has the keys
+ * that have changed since the last one, or the whole list if `top` is set. These keys in the
+ * configuration replace the declared values: window.<name>.size.ms, .step.ms, .offset.ms,
+ * .grace.ms, .emit, .every.ms and .top.
  */
 typedef struct {
     uint32_t size;
     uint16_t kind;   /* MR_WIN_* */
     uint16_t emit;   /* MR_EMIT_* */
     int64_t size_ms; /* 1 ms to 400 days; session: the gap that ends it; MR_WIN_ALL: 0 */
-    /* MR_WIN_HOP: 1 to size_ms, and at least a thousandth of size_ms. MR_WIN_TUMBLE: 0 or size_ms.
+    /* MR_WIN_HOP: 1 to size_ms; a window has at most 65,000 steps. MR_WIN_TUMBLE: 0 or size_ms.
      * Other kinds: 0. */
     int64_t step_ms;
     int64_t grace_ms; /* how late a record may be; 0 to 400 days */
@@ -576,6 +577,9 @@ typedef struct {
      * order, and sessions and sliding windows have one key: for these always 0. */
     int64_t top;
     const char *name;
+    /* [0.3] Moves the bounds of tumbling and hopping windows by up to 400 days in either direction:
+     * with -8 hours, days begin at midnight of UTC+8. Other kinds: 0. */
+    int64_t offset_ms;
 } mr_win_decl;
 
 enum { MR_STR = 1, MR_INT = 2, MR_BOOL = 3, MR_DURATION = 5, MR_SIZE = 6 };

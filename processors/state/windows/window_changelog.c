@@ -264,7 +264,8 @@ int windows_restore(struct state_store *store, const struct store_row *row, int6
         return -EBADMSG;
     key.len -= KEY_SIZE;
     int64_t start = (int64_t)be_get64(key.data + key.len);
-    if (!partition_time_valid(start) || start % windows->width_ms)
+    if (start <= -windows->width_ms || start > TASK_TIME_MAX ||
+        start != windows_round_down(windows, start, windows->width_ms))
         return -EBADMSG;
     if (windows_last_end(windows, start) <= windows->base.closed_end)
         return 0;

@@ -3,8 +3,8 @@
  *
  * The query visits the windows in the order of their end, and in each window all slices. A key is
  * returned at its first entry in the window, with the sum of all its entries. Entries are only
- * added at the end of a slice. So the cursor has the end of the window, the start of the slice, and
- * the index of the next entry.
+ * added at the end of a slice. So the cursor has the end of the window, the start of the slice
+ * within it, and the index of the next entry.
  */
 #include <string.h>
 #include <xxhash.h>
@@ -124,14 +124,15 @@ static bool read_window(
     const struct windows *windows, const struct open_window *window, struct store_read *read)
 {
     uint64_t *at = read->cursor.at;
-    size_t i = windows_find_slice(windows, (int64_t)at[CURSOR_SLICE]);
-    for (i = i < window->first ? window->first : i; i < window->after; i++) {
+    int64_t start = window->end - windows->base.spec.size_ms;
+    size_t i = windows_find_slice(windows, start + (int64_t)at[CURSOR_SLICE]);
+    for (; i < window->after; i++) {
         const struct slice *slice = windows->live[i];
-        size_t slot = slice->start == (int64_t)at[CURSOR_SLICE] ? at[CURSOR_SLOT] : 0;
+        size_t slot = slice->start - start == (int64_t)at[CURSOR_SLICE] ? at[CURSOR_SLOT] : 0;
         for (; slot < slice->count; slot++) {
             if (read->effort <= 0) {
                 *at = (uint64_t)window->end;
-                at[CURSOR_SLICE] = (uint64_t)slice->start;
+                at[CURSOR_SLICE] = (uint64_t)(slice->start - start);
                 at[CURSOR_SLOT] = slot;
                 return false;
             }

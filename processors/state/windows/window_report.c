@@ -63,7 +63,7 @@ static int64_t next_unreported(
     int64_t step = windows->base.spec.step_ms, closed_end = windows->base.closed_end;
     uint64_t newest = slice_newest_epoch(slice);
     end = end > first ? end : first;
-    end = end > closed_end ? end : closed_end + step;
+    end = end > closed_end ? end : windows_first_end(windows, closed_end);
     for (size_t i = find_report(windows, end); end <= last; end += step) {
         bool reported = i < windows->report_count && windows->reports[i].end == end;
         if ((reported ? windows->reports[i].epoch : 0) < newest)

@@ -21,9 +21,9 @@
 
 /* ---- time ------------------------------------------------------------------------------------ */
 
-int64_t windows_round_down(int64_t time, int64_t step)
+int64_t windows_round_down(const struct windows *windows, int64_t time, int64_t step)
 {
-    int64_t rest = time % step;
+    int64_t rest = (time - windows->base.spec.offset_ms) % step;
     return time - rest - (rest < 0 ? step : 0);
 }
 
@@ -40,13 +40,14 @@ static int64_t greatest_common_divisor(int64_t a, int64_t b)
 int64_t windows_first_end(const struct windows *windows, int64_t time)
 {
     const struct window_spec *spec = &windows->base.spec;
-    return windows_round_down(time - spec->size_ms, spec->step_ms) + spec->step_ms + spec->size_ms;
+    return windows_round_down(windows, time - spec->size_ms, spec->step_ms) + spec->step_ms +
+           spec->size_ms;
 }
 
 int64_t windows_last_end(const struct windows *windows, int64_t time)
 {
     const struct window_spec *spec = &windows->base.spec;
-    return windows_round_down(time, spec->step_ms) + spec->size_ms;
+    return windows_round_down(windows, time, spec->step_ms) + spec->size_ms;
 }
 
 /* ---- slices of open windows ------------------------------------------------------------------ */
@@ -86,7 +87,7 @@ struct slice *windows_get_slice(struct windows *windows, int64_t time_ms, int64_
     struct slice *recent = windows->recent;
     if (recent && time_ms >= recent->start && time_ms - recent->start < windows->width_ms)
         return recent;
-    int64_t start = windows_round_down(time_ms, windows->width_ms);
+    int64_t start = windows_round_down(windows, time_ms, windows->width_ms);
     size_t at = windows_find_slice(windows, start);
     if (at < windows->count && windows->live[at]->start == start)
         return windows->recent = windows->live[at];
@@ -283,7 +284,7 @@ static int64_t boundary(struct window_store *store)
     int64_t report = windows_next_report(windows);
     if (store->closed_end == WINDOWS_NONE_CLOSED)
         return WINDOWS_NONE_CLOSED;
-    int64_t closes = store->closed_end + store->spec.step_ms + store->spec.grace_ms;
+    int64_t closes = windows_first_end(windows, store->closed_end) + store->spec.grace_ms;
     return closes < report ? closes : report;
 }
 
@@ -292,7 +293,7 @@ static int64_t next_open_window_end(const struct windows *windows)
 {
     int64_t end = windows_first_end(windows, windows->live[0]->start);
     int64_t closed_end = windows->base.closed_end;
-    return end > closed_end ? end : closed_end + windows->base.spec.step_ms;
+    return end > closed_end ? end : windows_first_end(windows, closed_end);
 }
 
 static int64_t next_due(struct window_store *store)
@@ -369,7 +370,7 @@ static void advance(struct window_store *store, int64_t watermark)
 {
     const struct window_spec *spec = &store->spec;
     int64_t latest = watermark - spec->grace_ms - spec->size_ms;
-    int64_t end = windows_round_down(latest, spec->step_ms) + spec->size_ms;
+    int64_t end = windows_round_down(windows_of(store), latest, spec->step_ms) + spec->size_ms;
     if (end > store->closed_end)
         close_until(windows_of(store), end);
 }

@@ -4,7 +4,8 @@
  * A window of 60 s that starts every 10 s puts each record into six windows. Instead of six values
  * this store keeps one per slice of 10 s (the greatest common divisor of size and step) and
  * combines the six slices of a window when the window is read. Windows start at multiples of the
- * step since 1970. The window of all time has one slice.
+ * step since 1970, plus the offset. So the first slice can begin before 1970. The window of all
+ * time has one slice.
  *
  *     slices:   [0,10) [10,20) [20,30) ...        width 10
  *     window:   start ------------------> end     size 60: six slices
@@ -90,8 +91,8 @@ static inline struct windows *windows_of(const struct window_store *store)
 {
     return (struct windows *)(uintptr_t)store;
 }
-/* Return the greatest multiple of `step` that is not greater than `time`. */
-int64_t windows_round_down(int64_t time, int64_t step);
+/* Return the latest time up to `time` that is the offset plus a multiple of `step`. */
+int64_t windows_round_down(const struct windows *windows, int64_t time, int64_t step);
 /* Return the end of the first window, or of the last window, that contains `time`. */
 int64_t windows_first_end(const struct windows *windows, int64_t time);
 int64_t windows_last_end(const struct windows *windows, int64_t time);

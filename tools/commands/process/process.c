@@ -262,7 +262,7 @@ const struct command process_commands[] = {
             "Settings for --config, beside those that the processor declares:\n"
             "  input.TOPIC, output.TOPIC\n"
             "      another topic in place of the declared one\n"
-            "  window.NAME.size.ms, .step.ms, .grace.ms, .top, .emit, .every.ms\n"
+            "  window.NAME.size.ms, .step.ms, .offset.ms, .grace.ms, .top, .emit, .every.ms\n"
             "  store.NAME.ttl.ms\n"
             "      another value than the declared one\n"
             "  start\n"

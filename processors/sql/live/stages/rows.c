@@ -1,9 +1,9 @@
 /* rows.c - the stages for conditions, windows and UNNEST, which keep no state. See stage.h. */
+#include "processors/plugin/settings.h"
 #include "processors/sql/language/window.h"
 #include "processors/sql/live/stages/build.h"
 
 enum {
-    HOPS_MAX = 1000,                 /* windows that a row belongs to */
     ZONE_SHIFT_MAX_MS = 3 * 3600000, /* by how much a change of the clocks makes a window longer */
 };
 
@@ -86,8 +86,9 @@ static bool check_window(struct stage_builder *builder, const struct stage *inpu
         stage_refuse(builder, window->time->place,
             "the windows of a continuous query need the time attribute of the stream: declare it "
             "with WATERMARK FOR, or use _ts");
-    else if (window->size_ms / window->step_ms > HOPS_MAX)
-        stage_refuse(builder, window->place, "the size of HOP can be at most %d steps", HOPS_MAX);
+    else if (window->size_ms / window->step_ms > WINDOW_STEPS_MAX)
+        stage_refuse(
+            builder, window->place, "the size of HOP can be at most %d steps", WINDOW_STEPS_MAX);
     return !stage_failed(builder);
 }
 

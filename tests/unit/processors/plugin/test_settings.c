@@ -60,6 +60,7 @@ TEST(settings, reads_all_keys)
         { "window.hop.step.ms", "30000" },
         { "window.hop.grace.ms", "1500ms" },
         { "window.hop.top", "0" },
+        { "window.hop.offset.ms", "-70s" },
         { "start", "latest" },
         { "idle.ms", "1h" },
         { "idle.advance", "wallclock" },
@@ -84,6 +85,7 @@ TEST(settings, reads_all_keys)
     cr_assert_str_eq(settings.outputs[0], "t");
     cr_assert_eq(settings.windows[0].size_ms, 60000);
     cr_assert_eq(settings.windows[0].step_ms, 30000);
+    cr_assert_eq(settings.windows[0].offset_ms, 20000);
     cr_assert_eq(settings.windows[0].grace_ms, 1500);
     cr_assert_eq(settings.windows[0].top, 0);
     cr_assert(settings.start_latest);
@@ -130,7 +132,8 @@ TEST(settings, refuses_invalid_settings)
         { { "window.hop.top", "-1" }, "0 (all) to 100000" },
         { { "window.hop.size.ms", "0" }, "size of 0 ms" },
         { { "window.hop.step.ms", "61s" }, "step of 61000 ms" },
-        { { "window.hop.step.ms", "1" }, "thousandth of the size" },
+        { { "window.hop.size.ms", "650000001" }, "at most 65000 steps" },
+        { { "window.hop.offset.ms", "401d" }, "expected -400 to 400 days" },
         { { "window.hop.grace.ms", "-5" }, "grace of -5 ms" },
         { { "most", "many" }, "expected a number (how many)" },
         { { "room", "4q" }, "expected a size" },

@@ -98,7 +98,9 @@ static struct add random_add(struct world *world, unsigned key)
     };
     add.group = group_of(&world->model.spec, &add);
     /* Records of one key and one slice have the same home. */
-    add.home = (key + (uint64_t)(add.time / world->model.spec.step_ms)) % 5 ? HOME_ROW_KEY : key;
+    add.home = (key + view_of(&world->model, last_end(&world->model.spec, add.time))) % 5
+                   ? HOME_ROW_KEY
+                   : key;
     return add;
 }
 
@@ -361,6 +363,8 @@ static struct window_spec random_spec(struct random *random, bool top)
         .kind = sizes[shape][0] == WINDOW_ALL_MS ? MR_WIN_ALL : MR_WIN_HOP,
         .emit = (uint16_t)random_below(random, 3),
     };
+    if (spec.kind == MR_WIN_HOP && random_chance(random, 1, 2))
+        spec.offset_ms = random_between(random, 0, spec.step_ms - 1);
     if (spec.emit == MR_EMIT_EVERY)
         spec.every_ms = random_between(random, 1, 100);
     return spec;

@@ -81,7 +81,8 @@ static size_t view_of(const struct windows_model *model, int64_t end)
 /* Return the end of the last window that contains `time`. */
 static int64_t last_end(const struct window_spec *spec, int64_t time)
 {
-    return time / spec->step_ms * spec->step_ms + spec->size_ms;
+    /* TimeWindow.getWindowStartWithOffset of Flink */
+    return time - (time - spec->offset_ms + spec->step_ms) % spec->step_ms + spec->size_ms;
 }
 
 static bool contains(const struct window_spec *spec, int64_t end, int64_t time)
@@ -106,7 +107,7 @@ static int64_t group_of(const struct window_spec *spec, const struct add *add)
     for (int64_t end = last_end(spec, add->time); contains(spec, end, add->time);
          end -= spec->step_ms)
         ended += end + spec->grace_ms <= add->partition_time;
-    return add->time / width * VIEWS + ended;
+    return (add->time - spec->offset_ms + spec->step_ms) / width * VIEWS + ended;
 }
 
 static void merge_value(struct value *to, struct bytes acc)
