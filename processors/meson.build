@@ -52,6 +52,7 @@ processors_sources = isolation_sources + files(
   'loop/restarts.c',
   'loop/saved_task.c',
   'loop/task_loop.c',
+  'loop/warnings.c',
   'loop/writers.c',
   'plugin/internal_topics.c',
   'plugin/module.c',

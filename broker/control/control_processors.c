@@ -76,6 +76,19 @@ static json_t *failure_as_json(const struct processors_info *info)
         (int)info->failed_partition, "offset", (json_int_t)info->failed_offset);
 }
 
+static json_t *warnings_as_json(const struct processors_info *info)
+{
+    json_t *array = json_array();
+    for (size_t i = 0; i < info->warning_count; i++) {
+        const struct processors_warning *one = &info->warnings[i];
+        (void)json_array_append_new(
+            array, json_pack("{s:s, s:o, s:I, s:o, s:i}", "kind", one->kind, "text",
+                       control_text(one->text), "since_ms", (json_int_t)one->since_ms, "task",
+                       integer_or_null(one->task, -1), "count", (int)one->count));
+    }
+    return array;
+}
+
 static bool add_processor(void *context, const struct processors_info *info)
 {
     json_t *one = json_pack("{s:o, s:o, s:s, s:o, s:o, s:o, s:o, s:o}", "name",
@@ -97,6 +110,8 @@ static bool add_processor(void *context, const struct processors_info *info)
     (void)json_object_set_new(one, "trusted", json_boolean(info->trusted));
     (void)json_object_set_new(one, "deaths", json_integer(info->deaths));
     (void)json_object_set_new(one, "failed_at", failure_as_json(info));
+    (void)json_object_set_new(one, "retries", json_integer((json_int_t)info->retries));
+    (void)json_object_set_new(one, "warnings", warnings_as_json(info));
     (void)json_array_append_new(context, one);
     return true;
 }

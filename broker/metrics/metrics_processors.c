@@ -9,7 +9,7 @@ struct processor_row {
     char *name;
     const char *state; /* a string literal */
     int64_t lag;       /* -1: unknown */
-    uint64_t records, emitted, late, dropped, dead, deaths;
+    uint64_t records, emitted, late, dropped, dead, deaths, retries;
 };
 
 struct processor_rows {
@@ -30,7 +30,8 @@ static bool add_processor(void *context, const struct processors_info *info)
         .late = info->late,
         .dropped = info->dropped,
         .dead = info->dead,
-        .deaths = info->deaths };
+        .deaths = info->deaths,
+        .retries = info->retries };
     return true;
 }
 
@@ -56,6 +57,14 @@ static bool add_counters(void *context, const struct processors_info *info)
     return true;
 }
 
+static bool add_warnings(void *context, const struct processors_info *info)
+{
+    for (size_t i = 0; i < info->warning_count; i++)
+        collection_add(context, info->warnings[i].count, "processor", bytes_text(info->name),
+            "kind", bytes_text(info->warnings[i].kind));
+    return true;
+}
+
 void metrics_collect_processors(struct collection *collection)
 {
     static const struct {
@@ -69,6 +78,7 @@ void metrics_collect_processors(struct collection *collection)
         { METRIC_PROCESSOR_DROPPED, offsetof(struct processor_row, dropped) },
         { METRIC_PROCESSOR_DEAD, offsetof(struct processor_row, dead) },
         { METRIC_PROCESSOR_RESTARTS, offsetof(struct processor_row, deaths) },
+        { METRIC_PROCESSOR_RETRIES, offsetof(struct processor_row, retries) },
     };
     struct processors *processors = collection->source->broker->processors;
     struct processor_rows list = { 0 };
@@ -79,6 +89,8 @@ void metrics_collect_processors(struct collection *collection)
             bytes_text(list.rows[i].state));
     for (size_t i = 0; i < ARRAY_COUNT(columns); i++)
         collect_column(collection, columns[i].id, &list, columns[i].offset);
+    collection_begin(collection, METRIC_PROCESSOR_WARNINGS);
+    processors_each(processors, add_warnings, collection);
     collection_begin(collection, METRIC_PROCESSOR_COUNTER);
     processors_each(processors, add_counters, collection);
     for (size_t i = 0; i < list.count; i++)

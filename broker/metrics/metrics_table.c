@@ -135,6 +135,11 @@ static const struct metric table[METRIC_COUNT] = {
         UNIT_NUMBER, "Records that were copied to the dead-letter topic, by processor." },
     [METRIC_PROCESSOR_RESTARTS] = { "millrace_processor_restarts_total", METRIC_COUNTER,
         UNIT_NUMBER, "How often the worker process has died, by processor." },
+    [METRIC_PROCESSOR_RETRIES] = { "millrace_processor_retries_total", METRIC_COUNTER, UNIT_NUMBER,
+        "How often a callback has returned MR_RETRY, by processor." },
+    [METRIC_PROCESSOR_WARNINGS] = { "millrace_processor_warnings", METRIC_GAUGE, UNIT_NUMBER,
+        "Present warnings of a processor and its tasks, by processor and kind. Without a warning "
+        "there is no sample." },
     [METRIC_PROCESSOR_COUNTER] = { "millrace_processor_counter", METRIC_GAUGE, UNIT_NUMBER,
         "The counters that processors have themselves, by processor and counter." },
 };

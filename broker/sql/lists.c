@@ -65,6 +65,7 @@ static bool put_processor(void *context, const struct processors_info *info)
     else
         out_printf(out, "%" PRId64, info->lag);
     put_text(out, "error", info->error);
+    put_text(out, "warning", info->warning);
     out_text(out, "}\n");
     return true;
 }
@@ -92,6 +93,7 @@ static bool put_query(void *context, const struct processors_info *info)
     put_query_text(row->out, row->entry);
     out_printf(row->out, ",\"late\":%" PRIu64 ",\"dropped\":%" PRIu64 ",\"dead\":%" PRIu64,
         info->late, info->dropped, info->dead);
+    put_text(row->out, "warning", info->warning);
     out_text(row->out, "}\n");
     row->found = true;
     return false;

@@ -15,6 +15,7 @@
 #include "processors/engine/runs.h"
 #include "processors/isolation/worker_process.h"
 #include "processors/loaders/plugin.h"
+#include "processors/loop/warnings.h"
 #include "processors/task/task.h"
 
 struct processors {
@@ -122,6 +123,7 @@ struct processor {
     bool bounded;    /* it processes only what its inputs had when it was loaded */
     bool old_text;   /* its file is a script of format 7: see plugin_read_upgraded */
     char reason[PROCESSORS_ERROR_SIZE];
+    struct warnings warnings; /* set by processor_warn; each task has its own, too */
 
     struct work_job open_job;
     int open_status;
@@ -138,7 +140,8 @@ struct processor {
     struct work_job trial_job;
     struct watch trial_watch;
     enum task_status trial_status;
-    uint32_t deaths; /* how often its worker process has died since it was loaded */
+    uint32_t deaths;  /* how often its worker process has died since it was loaded */
+    uint64_t retries; /* how many steps have ended with MR_RETRY since it was loaded */
     struct runner **runners;
     size_t runner_count, runners_left; /* runners_left: how many have not stopped yet */
     int32_t task_count;                /* how many runners were started */
@@ -159,6 +162,10 @@ void processor_open_next(struct processors *owner);
 /* Stop the runners. When all have stopped, call change_advance if the processor is part of a
  * change. Otherwise the processor becomes FAILED. */
 void processor_stop(struct processor *processor);
+/* Set a warning of the whole processor, and log it if it is new. It stays until
+ * warnings_clear(&processor->warnings, kind), or until the processor is replaced or unloaded. */
+void processor_warn(struct processor *processor, const char *kind, const char *format, ...)
+    PRINTF_LIKE(3, 4);
 /* Called when a runner is FINISHED. */
 void processor_runner_finished(struct processor *processor);
 /* Note that a runner has stopped. The last such call completes processor_stop. */

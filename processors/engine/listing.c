@@ -14,7 +14,50 @@ struct listing {
     size_t position_capacity;
     struct processors_metric *metrics;
     size_t metric_capacity;
+    struct processors_warning *warnings;
+    size_t warning_capacity;
+    struct out warning_texts;
 };
+
+static void list_warnings(struct listing *listing, const struct warnings *warnings, int32_t task)
+{
+    struct processors_info *info = &listing->info;
+    for (size_t i = 0; i < warnings->count; i++) {
+        const struct warning *warning = &warnings->items[i];
+        size_t at = 0;
+        while (at < info->warning_count && strcmp(listing->warnings[at].kind, warning->kind) != 0)
+            at++;
+        if (at == info->warning_count) {
+            mem_grow(listing->warnings, &listing->warning_capacity, ++info->warning_count);
+            listing->warnings[at] = (struct processors_warning){ .since_ms = INT64_MAX };
+        }
+        struct processors_warning *to = &listing->warnings[at];
+        if (warning->since_ms < to->since_ms)
+            *to = (struct processors_warning){ warning->kind, warning->text, warning->since_ms,
+                task, to->count };
+        to->count++;
+    }
+}
+
+/* List the warnings of the processor and of all its tasks. */
+static void list_all_warnings(struct listing *listing, const struct processor *processor)
+{
+    struct processors_info *info = &listing->info;
+    struct out *texts = &listing->warning_texts;
+    list_warnings(listing, &processor->warnings, -1);
+    for (size_t i = 0; i < processor->runner_count; i++)
+        list_warnings(listing, &processor->runners[i]->loop.warnings, (int32_t)i);
+    for (size_t i = 0; processor->runner_count && i < processor->worker_count; i++) {
+        if (processor->workers[i].globals)
+            list_warnings(listing, &processor->workers[i].globals->loop.warnings, -1);
+    }
+    texts->len = 0;
+    for (size_t i = 0; i < info->warning_count; i++)
+        out_printf(texts, "%s%s", i ? "; " : "", listing->warnings[i].text);
+    out_bytes(texts, "", 1);
+    info->warnings = listing->warnings;
+    info->warning = info->warning_count ? (const char *)texts->data : NULL;
+}
 
 static void list_metrics(struct listing *listing, const struct runner *runner)
 {
@@ -208,6 +251,7 @@ static void list_processor(struct listing *listing, const struct processor *proc
         .config = processor->config,
         .config_count = processor->config_count,
         .deaths = processor->deaths,
+        .retries = processor->retries,
         .trusted = processor->trusted,
     };
     info->state = processor_state_name(processor, &info->error);
@@ -225,6 +269,7 @@ static void list_processor(struct listing *listing, const struct processor *proc
         list_waiting(listing, processor);
     if (processor->runner_count == 0)
         list_checkpoints(listing, processor);
+    list_all_warnings(listing, processor);
     info->positions = listing->positions;
     info->metrics = listing->metrics;
 }
@@ -243,6 +288,8 @@ void processors_look(struct processors *processors, const char *name,
     }
     mem_free(listing.positions);
     mem_free(listing.metrics);
+    mem_free(listing.warnings);
+    out_done(&listing.warning_texts);
 }
 
 void processors_each(struct processors *processors,

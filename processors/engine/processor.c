@@ -87,6 +87,7 @@ void processor_free(struct processor *processor)
     for (size_t i = 0; i < processor->config_count; i++)
         free_setting(&processor->config[i]);
     mem_free(processor->config);
+    warnings_done(&processor->warnings);
     list_remove(&processor->link);
     mem_free(processor->name);
     mem_free(processor->instance);
@@ -105,6 +106,20 @@ int processor_refuse(struct processor *processor, const char *format, ...)
     (void)vsnprintf(processor->reason, sizeof(processor->reason), format, args);
     va_end(args);
     return -EINVAL;
+}
+
+void processor_warn(struct processor *processor, const char *kind, const char *format, ...)
+{
+    struct platform *platform = processor->owner->platform;
+    char text[PROCESSORS_ERROR_SIZE];
+    va_list args;
+    va_start(args, format);
+    (void)vsnprintf(text, sizeof(text), format, args);
+    va_end(args);
+    if (warnings_set(&processor->warnings, kind, clock_wall_ms(platform->clock), text))
+        platform_log(platform, LOG_WARNING, "processor '%s': %s",
+            processor->name ? processor->name : processor->file,
+            warnings_find(&processor->warnings, kind)->text);
 }
 
 /* ---- settings -------------------------------------------------------------------------------- */

@@ -219,6 +219,14 @@ struct processors_metric {
     int64_t value;
 };
 
+/* The warnings of one kind: see loop/warnings.h. If several tasks have one, this is the oldest. */
+struct processors_warning {
+    const char *kind, *text;
+    int64_t since_ms; /* wall-clock time */
+    int32_t task;     /* the task that has it; -1: the whole processor */
+    int32_t count;    /* how many warnings of this kind there are */
+};
+
 struct processors_info {
     const char *name;
     const char *instance; /* the name under which its module was loaded; often the same as `name` */
@@ -251,6 +259,10 @@ struct processors_info {
     const char *failed_topic;
     int32_t failed_partition;
     int64_t failed_offset;
+    uint64_t retries; /* how many steps have ended with MR_RETRY since it was loaded */
+    const struct processors_warning *warnings;
+    size_t warning_count;
+    const char *warning; /* the texts of `warnings`, separated by "; "; NULL: there is none */
 };
 /* Call `each` for every processor, in the order of loading, until it returns false. `info` is valid
  * during the call. */

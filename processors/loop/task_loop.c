@@ -6,6 +6,7 @@
 
 #include "protocol/base/mem.h"
 #include "protocol/base/numbers.h"
+#include "protocol/formats/iso_time.h"
 #include "storage/platform/clock.h"
 
 enum { LINE_SIZE = 2048 };
@@ -30,6 +31,7 @@ void task_loop_done(struct task_loop *loop)
         mem_free(loop->inputs[i].writers);
     }
     mem_free(loop->inputs);
+    warnings_done(&loop->warnings);
     task_destroy(loop->task);
     *loop = (struct task_loop){ 0 };
 }
@@ -100,6 +102,22 @@ static void log_line(const struct task_loop *loop, enum log_level level, const c
         loop->logger.write(loop->logger.context, level, text);
 }
 
+static int64_t now_wall_ms(const struct task_loop *loop)
+{
+    return loop->logger.clock ? clock_wall_ms(loop->logger.clock) : loop->request->now_ms;
+}
+
+void task_loop_warn(struct task_loop *loop, const char *kind, const char *format, ...)
+{
+    char text[LINE_SIZE];
+    va_list args;
+    va_start(args, format);
+    (void)vsnprintf(text, sizeof(text), format, args);
+    va_end(args);
+    if (warnings_set(&loop->warnings, kind, now_wall_ms(loop), text))
+        log_line(loop, LOG_WARNING, ": %s", warnings_find(&loop->warnings, kind)->text);
+}
+
 void task_loop_begin_step(struct task_loop *loop, int64_t wall_ms)
 {
     loop->request->now_ms = wall_ms;
@@ -121,18 +139,35 @@ void task_loop_end_job(struct task_loop *loop)
             (unsigned long long)result->lines_lost);
 }
 
+/* Set the warning about MR_RETRY. Each try is logged, which soon means one in 30 s. */
+static void report_retry(struct task_loop *loop)
+{
+    const struct warning *first = warnings_find(&loop->warnings, "retry");
+    int64_t since_ms = first ? first->since_ms : now_wall_ms(loop);
+    uint8_t since[ISO_TIME_SIZE_MAX];
+    int since_len = (int)iso_time_write(since_ms, since);
+    char *text = mem_printf("%s; retrying in %lld ms (%llu %s since %.*s)", loop->result->reason,
+        (long long)loop->retry_ms, (unsigned long long)loop->retries,
+        loop->retries == 1 ? "try" : "tries", since_len, (const char *)since);
+    (void)warnings_set(&loop->warnings, "retry", since_ms, text);
+    log_line(loop, LOG_WARNING, ": %s", text);
+    mem_free(text);
+}
+
 enum task_status task_loop_end_step(struct task_loop *loop, int64_t now_ns)
 {
     const struct task_result *result = loop->result;
     loop->step_needed |= result->more || result->status == TASK_RETRY;
     if (result->status != TASK_RETRY) {
         loop->retry_ms = 0;
+        loop->retries = 0;
+        warnings_clear(&loop->warnings, "retry");
         return result->status;
     }
     loop->retry_ms =
         int64_min(loop->retry_ms ? 2 * loop->retry_ms : TASK_LOOP_RETRY_MS, TASK_LOOP_RETRY_MAX_MS);
     loop->not_before_ns = clock_after_ms(now_ns, loop->retry_ms);
-    log_line(
-        loop, LOG_WARNING, ": %s; retrying in %lld ms", result->reason, (long long)loop->retry_ms);
+    loop->retries++;
+    report_retry(loop);
     return TASK_RETRY;
 }

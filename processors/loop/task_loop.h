@@ -16,6 +16,7 @@
 #ifndef PROCESSORS_LOOP_TASK_LOOP_H
 #define PROCESSORS_LOOP_TASK_LOOP_H
 
+#include "processors/loop/warnings.h"
 #include "processors/loop/writers.h"
 #include "processors/task/task.h"
 #include "storage/platform/platform.h"
@@ -32,6 +33,7 @@ enum {
 struct task_logger {
     void (*write)(void *context, enum log_level level, const char *text); /* may be NULL */
     void *context;
+    struct clock *clock; /* for the time of warnings; NULL: that of the last step is used */
 };
 
 struct task_loop_input {
@@ -47,6 +49,8 @@ struct task_loop {
     const struct task_result *result; /* the task's result */
     struct task_loop_input *inputs;   /* in the order of the request */
     struct task_logger logger;
+    struct warnings warnings; /* set by task_loop_warn; they end with the task */
+    uint64_t retries;         /* how many steps in a row have ended with MR_RETRY */
     /* Something has changed since the last step began. The owner can set this, too. */
     bool step_needed;
     int64_t not_before_ns; /* earliest start of the next step; the owner can raise it */
@@ -95,5 +99,10 @@ void task_loop_end_job(struct task_loop *loop);
 /* Decide whether another step is needed, and when. Call it after task_loop_end_job for a TASK_STEP.
  * Returns the step's status. The owner must handle TASK_SEALED, TASK_FAILED and TASK_LOST. */
 enum task_status task_loop_end_step(struct task_loop *loop, int64_t now_ns);
+
+/* Set a warning of the task, and log it if it is new. warnings_clear(&loop->warnings, kind) ends
+ * it. Both may be called while a job is running. */
+void task_loop_warn(struct task_loop *loop, const char *kind, const char *format, ...)
+    PRINTF_LIKE(3, 4);
 
 #endif

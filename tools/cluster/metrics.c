@@ -51,6 +51,9 @@ static const struct figure_row {
     { { "millrace_processor_restored_cluster_bytes_total", METRIC_COUNTER, UNIT_NUMBER,
           "State that was read from the cluster." },
         FIGURE(restored_cluster_bytes) },
+    { { "millrace_processor_warnings", METRIC_GAUGE, UNIT_NUMBER,
+          "Always 1; the kind of a present warning is a label." },
+        FIGURE(warnings) },
 };
 #undef FIGURE
 
@@ -63,8 +66,15 @@ static void write_sample(
     int64_t value = 1;
     char task[16];
     (void)snprintf(task, sizeof(task), "%d", worker->index);
-    const struct metric_label labels[] = { { "processor", bytes_text(worker->processor->name) },
+    struct metric_label labels[] = { { "processor", bytes_text(worker->processor->name) },
         { "task", bytes_text(task) }, { "state", bytes_text(states[figures.state]) } };
+    if (row->offset == offsetof(struct worker_figures, warnings)) {
+        for (size_t i = 0; i < figures.warning_count; i++) {
+            labels[2] = (struct metric_label){ "kind", bytes_text(figures.warnings[i]) };
+            sink->sample(sink->context, &row->metric, labels, 3, 1);
+        }
+        return;
+    }
     if (!is_state)
         memcpy(&value, (const uint8_t *)&figures + row->offset, sizeof(value));
     sink->sample(sink->context, &row->metric, labels, is_state ? 3 : 2, value);

@@ -150,6 +150,9 @@ static void publish_figures(struct attempt *attempt, bool committed)
     figures->lag = lag;
     figures->counters = loop->result->progress.counters;
     figures->commits += committed;
+    figures->warning_count = loop->warnings.count;
+    for (size_t i = 0; i < loop->warnings.count; i++)
+        figures->warnings[i] = loop->warnings.items[i].kind;
     (void)pthread_mutex_unlock(&attempt->worker->lock);
 }
 

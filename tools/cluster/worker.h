@@ -49,6 +49,8 @@ struct worker_figures {
     struct task_counters counters;
     uint64_t commits, restarts;
     uint64_t restored_local_bytes, restored_cluster_bytes;
+    const char *warnings[WARNINGS_MAX]; /* the kinds of the task's warnings */
+    size_t warning_count;
 };
 
 struct worker {

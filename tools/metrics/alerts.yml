@@ -43,6 +43,12 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The processor {{ $labels.processor }} has failed; `millrace process show` gives the reason."
+      - alert: MillraceProcessorWarning
+        expr: millrace_processor_warnings > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The processor {{ $labels.processor }} has the warning {{ $labels.kind }}; `millrace process show` explains it."
       - alert: MillraceProcessorRestarts
         expr: increase(millrace_processor_restarts_total[15m]) > 3
         labels: {severity: warning}

@@ -133,7 +133,7 @@ static void runner_step_done(struct runner *runner)
         runner->failed_at = result->failed_at;
         runner_fail(runner, "%s", result->reason);
         return;
-    case TASK_RETRY: break;
+    case TASK_RETRY: runner->processor->retries++; break;
     case TASK_SEALED:
     case TASK_IDLE:
         if (result->finished)

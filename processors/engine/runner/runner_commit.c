@@ -96,6 +96,7 @@ static void runner_commit_accepted(struct runner *runner)
 {
     const struct task_result *result = runner->loop.result;
     runner_move_commit(runner, COMMIT_IN_FLIGHT);
+    warnings_clear(&runner->loop.warnings, "disk_full");
     runner->announced = runner->announcing;
     runner->submitted_counters = result->progress.counters;
     runner->submitted_watermark = result->progress.watermark;
@@ -111,10 +112,9 @@ static void runner_commit_refused(struct runner *runner, int status)
     if (status == -EAGAIN) {
         runner_move_commit(runner, COMMIT_RING_FULL);
     } else if (status == -ENOSPC && !runner->stopping) {
-        if (runner->commit != COMMIT_DISK_FULL)
-            platform_log(runner->owner->platform, LOG_WARNING,
-                "processor '%s' can't commit because %s; it tries again every second",
-                runner->processor->name, storage_error_text(runner->owner->storage, status));
+        task_loop_warn(&runner->loop, "disk_full",
+            "it can't commit because %s; it tries again every second",
+            storage_error_text(runner->owner->storage, status));
         runner_move_commit(runner, COMMIT_DISK_FULL);
         runner_set_timer(runner, runner_now_ns(runner) + RUNNER_FULL_MS * CLOCK_NS_PER_MS);
     } else if (status == -ENOSPC || status == -ESHUTDOWN || status == -EIO) {

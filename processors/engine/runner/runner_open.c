@@ -120,7 +120,7 @@ void runner_open_task(struct runner *runner)
     runner->announced = (struct runner_announced){ .time = TASK_NO_TIME };
     runner->saved_writers.len = 0;
     task_loop_init(&runner->loop, &runner->processor->settings, runner->index,
-        (struct task_logger){ runner_log, runner });
+        (struct task_logger){ runner_log, runner, runner->owner->platform->clock });
     runner->loop.request->skips = runner->skips;
     runner->loop.request->skip_count = runner->skip_count;
     struct task_checkpoint checkpoint;

@@ -13,8 +13,7 @@
 
 enum {
     UNREAD_BYTES_MIN = 4 << 20,
-    /* Time until the next check. It doubles each time. When it reaches PAUSE_MAX_MS, a warning is
-     * logged. */
+    /* Time until the next check. It doubles each time. At PAUSE_MAX_MS the task gets a warning. */
     PAUSE_MS = 10,
     PAUSE_MAX_MS = 1000,
 };
@@ -62,14 +61,14 @@ void runner_pause(struct runner *runner, int64_t now)
     const struct log *full = find_full_log(runner);
     if (!full) {
         runner->pause_ms = 0;
+        warnings_clear(&runner->loop.warnings, "paused");
         return;
     }
     if (runner->pause_ms < PAUSE_MAX_MS) {
         runner->pause_ms = runner->pause_ms ? runner->pause_ms * 2 : PAUSE_MS;
         if (runner->pause_ms >= PAUSE_MAX_MS)
-            platform_log(runner->owner->platform, LOG_WARNING,
-                "processor '%s' pauses until the processors that read '%s' have caught up",
-                runner->processor->name, full->topic->name);
+            task_loop_warn(&runner->loop, "paused",
+                "it pauses until the processors that read '%s' have caught up", full->topic->name);
     }
     runner->loop.not_before_ns = now + runner->pause_ms * CLOCK_NS_PER_MS;
 }

@@ -224,9 +224,10 @@ static const struct {
     { "offsets", "\"group\" VARCHAR, topic VARCHAR, \"partition\" BIGINT, committed BIGINT, "
                  "\"end\" BIGINT, lag BIGINT" },
     { "processors", "name VARCHAR, state VARCHAR, records BIGINT, emitted BIGINT, dead BIGINT, "
-                    "lag BIGINT, error VARCHAR" },
+                    "lag BIGINT, error VARCHAR, warning VARCHAR" },
     { "queries", "name VARCHAR, state VARCHAR, records BIGINT, lag BIGINT, error VARCHAR, "
-                 "query VARCHAR, dialect BIGINT, late BIGINT, dropped BIGINT, dead BIGINT" },
+                 "query VARCHAR, dialect BIGINT, late BIGINT, dropped BIGINT, dead BIGINT, "
+                 "warning VARCHAR" },
     { "streams", "name VARCHAR, topic VARCHAR, columns VARCHAR" },
     { "tables", "name VARCHAR, topic VARCHAR, columns VARCHAR" },
     { "views", "name VARCHAR, statement VARCHAR" },

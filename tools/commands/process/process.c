@@ -72,14 +72,34 @@ static bool any_has_instance(const json_t *processors)
     return any;
 }
 
+static bool any_has_warning(const json_t *processors)
+{
+    bool any = false;
+    for (size_t i = 0; i < json_array_size(processors); i++)
+        any |= json_array_size(json_object_get(json_array_get(processors, i), "warnings")) > 0;
+    return any;
+}
+
+static void cell_of_warnings(struct table *table, const json_t *warnings)
+{
+    struct out out = { 0 };
+
+    for (size_t i = 0; i < json_array_size(warnings); i++) {
+        const char *text = json_string_value(json_object_get(json_array_get(warnings, i), "text"));
+        out_printf(&out, "%s%s", i ? "; " : "", text ? text : "?");
+    }
+    table_cell(table, "%.*s", (int)out.len, out.data ? (const char *)out.data : "");
+    out_done(&out);
+}
+
 static void print_table(const json_t *processors)
 {
     static const char *const heads[] = { "INSTANCE", "NAME", "STATE", "INPUTS", "OUTPUTS",
-        ">RECORDS", ">EMITTED", ">LAG", "ERROR" };
+        ">RECORDS", ">EMITTED", ">LAG", "ERROR", "WARNING" };
     struct table table;
-    bool instances = any_has_instance(processors);
+    bool instances = any_has_instance(processors), warnings = any_has_warning(processors);
 
-    table_init(&table, &heads[!instances], ARRAY_COUNT(heads) - !instances);
+    table_init(&table, &heads[!instances], ARRAY_COUNT(heads) - !instances - !warnings);
     for (size_t i = 0; i < json_array_size(processors); i++) {
         const json_t *one = json_array_get(processors, i);
         if (instances)
@@ -92,6 +112,8 @@ static void print_table(const json_t *processors)
         cell_of_number(&table, one, "emitted");
         cell_of_number(&table, one, "lag");
         cell_of_text(&table, one, "error");
+        if (warnings)
+            cell_of_warnings(&table, json_object_get(one, "warnings"));
     }
     table_print(&table, stdout);
     table_done(&table);

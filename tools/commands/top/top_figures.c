@@ -223,6 +223,7 @@ static void compute_processors(struct top_figures *figures, const struct pair *p
     json_t *out = rates_of(pair, "millrace_processor_emitted_total", "processor");
     json_t *dead = column_of(pair->now, "millrace_processor_dead_letters_total", "processor");
     json_t *restarts = column_of(pair->now, "millrace_processor_restarts_total", "processor");
+    json_t *warnings = column_of(pair->now, "millrace_processor_warnings", "processor");
     size_t i;
     figures->processors = mem_zalloc(json_array_size(samples) + 1, sizeof(struct top_processor));
     json_array_foreach(samples, i, sample)
@@ -237,13 +238,15 @@ static void compute_processors(struct top_figures *figures, const struct pair *p
                 .records_in = value_in(in, name),
                 .records_out = value_in(out, name),
                 .dead_letters = value_in(dead, name),
-                .restarts = value_in(restarts, name) };
+                .restarts = value_in(restarts, name),
+                .warnings = value_in(warnings, name) };
     }
     json_decref(lag);
     json_decref(in);
     json_decref(out);
     json_decref(dead);
     json_decref(restarts);
+    json_decref(warnings);
 }
 
 void top_figures_compute(struct top_figures *figures, const json_t *before, const json_t *now)
@@ -359,11 +362,11 @@ json_t *top_figures_json(const struct top_figures *figures)
     }
     for (size_t i = 0; i < figures->processor_count; i++) {
         const struct top_processor *one = &figures->processors[i];
-        (void)json_array_append_new(
-            processors, json_pack("{s:s, s:s, s:I, s:f, s:f, s:I, s:I}", "name", one->name, "state",
-                            one->state, "lag", (json_int_t)one->lag, "records_in", one->records_in,
-                            "records_out", one->records_out, "dead_letters",
-                            (json_int_t)one->dead_letters, "restarts", (json_int_t)one->restarts));
+        (void)json_array_append_new(processors,
+            json_pack("{s:s, s:s, s:I, s:f, s:f, s:I, s:I, s:I}", "name", one->name, "state",
+                one->state, "lag", (json_int_t)one->lag, "records_in", one->records_in,
+                "records_out", one->records_out, "dead_letters", (json_int_t)one->dead_letters,
+                "restarts", (json_int_t)one->restarts, "warnings", (json_int_t)one->warnings));
     }
     return json_pack("{s:s, s:f, s:f, s:f, s:I, s:I, s:f, s:f, s:f, s:f, s:f, s:o, s:o, s:o, s:o, "
                      "s:o}",

@@ -27,6 +27,7 @@ struct top_processor {
     const char *name, *state;
     double lag, records_in, records_out;
     double dead_letters, restarts; /* in total */
+    double warnings;               /* at present */
 };
 
 /* Latencies in seconds, measured between the two responses; -1: nothing was measured. */

@@ -175,8 +175,11 @@ static void draw_processors(
         top_number(sent, one->records_out);
         top_number(dead, one->dead_letters);
         top_number(restarts, one->restarts);
-        out_printf(&name, "%s%s%s", strcmp(one->state, "RUNNING") == 0 ? "" : one->state,
-            strcmp(one->state, "RUNNING") == 0 ? "" : " ", one->name);
+        if (strcmp(one->state, "RUNNING") != 0)
+            out_printf(&name, "%s ", one->state);
+        else if (one->warnings > 0)
+            out_text(&name, "WARNING ");
+        out_text(&name, one->name);
         out_bytes(&name, "", 1);
         write_row(drawing, (const char *)name.data,
             (const char *const[]){ lag, in, sent, dead, restarts }, 5);

@@ -24,9 +24,12 @@ const addressOf = (processor) => `#/processors/${encodeURIComponent(processor.na
 const topicAddress = (name) => `#/topics/${encodeURIComponent(name)}`;
 const deadTopic = (processor) => `${processor.name}.dead`;
 
-/* Return the CSS class for a state: good (running or finished), bad (failed) or waiting (all others). */
-function toneOf(state) {
-    return { RUNNING: 'good', FINISHED: 'good', FAILED: 'bad' }[state.toUpperCase()] || 'waiting';
+const warningsOf = (processor) => processor.warnings || [];
+
+/* Return the CSS class for a processor: good (running or finished, no warning), bad (failed) or waiting (all others). */
+function toneOf(processor) {
+    const good = warningsOf(processor).length ? 'waiting' : 'good';
+    return { RUNNING: good, FINISHED: good, FAILED: 'bad' }[processor.state.toUpperCase()] || 'waiting';
 }
 
 /* Return the nodes and edges: topics that a processor reads or writes, the processors, and topics of dead letters. */
@@ -99,7 +102,7 @@ class Graph {
                 const dead = processor.dead ? ` · ${count(processor.dead)} dead` : '';
                 setText(detail.nextSibling, `lag ${count(processor.lag)}${dead}`);
             }
-            detail.parentElement.dataset.tone = processor ? toneOf(processor.state) : '';
+            detail.parentElement.dataset.tone = processor ? toneOf(processor) : '';
         }
     }
 
@@ -180,6 +183,7 @@ export function showProcessors(page, { signal }) {
     const total = el('p.total', { role: 'status' }, 'Loading');
     const graph = new Graph();
     const errors = el('ul.errors');
+    const warnings = el('ul.warnings');
     const empty = el('div', { hidden: true });
     let last = null;
     const show = (answer) => {
@@ -193,11 +197,12 @@ export function showProcessors(page, { signal }) {
         } else {
             empty.replaceChildren(emptyNotice(available));
         }
-        errors.replaceChildren(...processors.filter(({ error }) => error).map((processor) =>
-            el('li', {}, el('a', { href: addressOf(processor) }, el('bdi', {}, processor.name)), ': ',
-                el('bdi', {}, processor.error))));
+        const line = (processor, text) => el('li', {},
+            el('a', { href: addressOf(processor) }, el('bdi', {}, processor.name)), ': ', el('bdi', {}, text));
+        errors.replaceChildren(...processors.filter(({ error }) => error).map((one) => line(one, one.error)));
+        warnings.replaceChildren(...processors.flatMap((one) => warningsOf(one).map(({ text }) => line(one, text))));
     };
-    page.append(el('div.title', {}, el('h1', {}, 'Processors'), total), errors, graph.element, empty);
+    page.append(el('div.title', {}, el('h1', {}, 'Processors'), total), errors, warnings, graph.element, empty);
     window.addEventListener('resize', () => last && show(last), { signal });
     poll({ load, show, signal, fail: (error) => showFailure(page, 'The processors cannot be shown', error) });
 }
@@ -223,7 +228,9 @@ export function showProcessor(page, { name, signal }) {
     const error = el('p.failure', { hidden: true, dir: 'auto' });
     const facts = el('dl.facts');
     const plot = new Plot({ label: 'Records read per second', signal });
-    const content = el('div', { hidden: true }, error, facts, el('h2', {}, 'Records read per second'), plot.element);
+    const warnings = el('ul.warnings');
+    const content = el('div', { hidden: true }, error, warnings, facts, el('h2', {}, 'Records read per second'),
+        plot.element);
     page.append(el('nav.path', { 'aria-label': 'Path' }, el('a', { href: '#/processors' }, 'Processors')),
         el('div.title', {}, el('h1', {}, el('bdi', {}, name)), state), content);
     const missing = notice('This processor is not loaded', 'It may have been unloaded.',
@@ -245,6 +252,8 @@ export function showProcessor(page, { name, signal }) {
             const text = JSON.stringify({ ...processor, rates: null });
             if (text !== shown) {
                 shown = text;
+                warnings.replaceChildren(...warningsOf(processor).map((warning) =>
+                    el('li', {}, `Since ${moment(warning.since_ms)}: `, el('bdi', {}, warning.text))));
                 facts.replaceChildren(...factsOf(processor).flatMap(([title, value]) =>
                     [el('dt', {}, title), el('dd', {}, value)]));
             }

@@ -326,7 +326,7 @@ TEST(internal_changes, the_writer_waits_for_a_reader_that_has_failed)
     }
     cr_assert_str_eq(engine_info(engine, "others").state, "FAILED");
     cr_assert(engine_info(engine, "split").lag > 50);
-    cr_assert(engine_has_logged(engine, "processor 'split' pauses until"));
+    cr_assert(engine_has_logged(engine, "processor 'split': it pauses until"));
     cr_assert_eq(engine_stop(engine), 0);
     engine_open(engine);
     engine_pass(engine, 60000);

@@ -77,8 +77,10 @@ TEST(task_loop, retries_wait_twice_as_long_up_to_a_limit)
         now_ns = clock_after_ms(now_ns, delays_ms[i]);
         cr_assert(!task_loop_step_is_due(loop, now_ns - 1));
     }
+    cr_assert(strstr(warnings_find(&loop->warnings, "retry")->text, "(11 tries since 1970-"));
     verdict = MR_OK;
     cr_assert_eq(step(loop, now_ns), TASK_SEALED);
+    cr_assert_eq(loop->warnings.count, 0);
     cr_assert(!loop->step_needed);
     cr_assert_eq(loop->result->progress.counters.records, PAIR_RECORDS);
 
@@ -86,8 +88,28 @@ TEST(task_loop, retries_wait_twice_as_long_up_to_a_limit)
     verdict = MR_RETRY;
     fixture.log.len = 0;
     cr_assert_eq(step(loop, now_ns), TASK_RETRY);
-    char *expected = mem_printf(
-        "%d: called\n%d: %s; retrying in 100 ms\n", LOG_DEBUG, LOG_WARNING, loop->result->reason);
+    char *expected = mem_printf("%d: called\n%d: %s; retrying in 100 ms (1 try since %s)\n",
+        LOG_DEBUG, LOG_WARNING, loop->result->reason, "1970-01-01T00:00:00.000Z");
+    cr_assert(bytes_equal_text(bytes_of(fixture.log.data, fixture.log.len), expected));
+    mem_free(expected);
+    end(&fixture);
+}
+
+TEST(task_loop, a_warning_is_logged_once_and_keeps_its_first_time)
+{
+    struct fixture fixture;
+    struct task_loop *loop = &fixture.loop;
+    begin(&fixture);
+    for (int i = 1; i <= 3; i++) {
+        task_loop_begin_step(loop, 1000 * i);
+        task_loop_warn(loop, i == 1 ? "a" : "b", "text %d", i);
+    }
+    warnings_clear(&loop->warnings, "a");
+    warnings_clear(&loop->warnings, "a");
+    cr_assert_eq(loop->warnings.count, 1);
+    cr_assert_str_eq(loop->warnings.items[0].text, "text 3");
+    cr_assert_eq(loop->warnings.items[0].since_ms, 2000);
+    char *expected = mem_printf("%d: text 1\n%d: text 2\n", LOG_WARNING, LOG_WARNING);
     cr_assert(bytes_equal_text(bytes_of(fixture.log.data, fixture.log.len), expected));
     mem_free(expected);
     end(&fixture);
