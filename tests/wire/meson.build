@@ -41,6 +41,7 @@ client_tests = {
   'jvm/admin_tools': 600,
   'jvm/kafka_tools': 1200,
   'jvm/streams': 900,
+  'jvm/streams_results': 900,
   'packages/image': 300,
   'packages/library': 900,
   'packages/library_abi': 300,

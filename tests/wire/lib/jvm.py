@@ -28,12 +28,17 @@ WARM = ["kafka.admin.ConfigCommand", *(TOOLS + name for name in (
     "TopicCommand", "consumer.group.ConsumerGroupCommand", "TransactionsCommand", "consumer.ConsoleConsumer",
     "consumer.OffsetsMessageFormatter", "DumpLogSegments"))]
 NO_LIBS = "KAFKA_LIBS names no directory with Apache Kafka's jars (tools/install kafka)"
+JAR_OF_PROGRAM = {"WordCount": "kafka-streams", "Topologies": "kafka-streams-test-utils"}
 _start = None
 
 
 def long_only(case):
     """Mark a test that starts JVMs: it runs at the long level, and not beside a sanitizer."""
     return harness.long_only(harness.unsanitized(case))
+
+
+def _has_jar_for(name):
+    return name not in JAR_OF_PROGRAM or bool(glob.glob(f"{LIBS}/{JAR_OF_PROGRAM[name]}-[0-9]*.jar"))
 
 
 def _key(jars, sources):
@@ -65,8 +70,7 @@ def _make(directory, jars, sources):
 def _prepare():
     """The words that start a JVM, without the class to run."""
     jars = sorted(glob.glob(f"{LIBS}/*.jar"))
-    streams = glob.glob(f"{LIBS}/kafka-streams-*.jar")
-    sources = sorted(path for path in SOURCES.glob("*.java") if streams or path.name != "WordCount.java")
+    sources = sorted(path for path in SOURCES.glob("*.java") if _has_jar_for(path.stem))
     top = harness.BUILD / "wire-java"
     directory = top / _key(jars, sources)
     directory.mkdir(parents=True, exist_ok=True)
@@ -103,6 +107,6 @@ def program(name, *words):
     """A program of java/."""
     if not shutil.which("javac"):
         raise harness.Skip("no javac on this machine")
-    if name == "WordCount" and LIBS and not glob.glob(f"{LIBS}/kafka-streams-*.jar"):
-        raise harness.Skip("no kafka-streams in KAFKA_LIBS")
+    if LIBS and not _has_jar_for(name):
+        raise harness.Skip(f"no {JAR_OF_PROGRAM[name]} in KAFKA_LIBS")
     return command(name, *words)
