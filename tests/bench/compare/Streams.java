@@ -34,11 +34,13 @@ import org.apache.kafka.streams.Topology;
 import org.apache.kafka.streams.errors.StreamsUncaughtExceptionHandler.StreamThreadExceptionResponse;
 import org.apache.kafka.streams.kstream.Consumed;
 import org.apache.kafka.streams.kstream.Grouped;
+import org.apache.kafka.streams.kstream.JoinWindows;
 import org.apache.kafka.streams.kstream.Joined;
 import org.apache.kafka.streams.kstream.KTable;
 import org.apache.kafka.streams.kstream.Materialized;
 import org.apache.kafka.streams.kstream.Produced;
 import org.apache.kafka.streams.kstream.SessionWindows;
+import org.apache.kafka.streams.kstream.StreamJoined;
 import org.apache.kafka.streams.kstream.Suppressed;
 import org.apache.kafka.streams.kstream.Suppressed.BufferConfig;
 import org.apache.kafka.streams.kstream.TimeWindows;
@@ -49,6 +51,8 @@ public class Streams {
     record Text(String text) {}
     record User(String country) {}
     record Enriched(long id, int price, String country) {}
+    record Id(long id) {}
+    record Pair(long click, long like) {}
     record Session(long start, long ms, long clicks) {}
     record Tag(String tag, long count) {}
 
@@ -109,6 +113,17 @@ public class Streams {
             .to(out, Produced.with(TEXT, json(Enriched.class)));
     }
 
+    /** Join each click with the likes of the same key that are at most a day away. */
+    static void pairs(StreamsBuilder builder, String clicks, String out) {
+        Serde<Id> ids = json(Id.class);
+        builder.stream(clicks, Consumed.with(TEXT, BYTES))
+            .join(builder.stream("likes", Consumed.with(TEXT, BYTES)),
+                (click, like) -> new Pair(ids.deserializer().deserialize(clicks, click).id(),
+                    ids.deserializer().deserialize(clicks, like).id()),
+                JoinWindows.ofTimeDifferenceWithNoGrace(Duration.ofDays(1)), StreamJoined.with(TEXT, BYTES, BYTES))
+            .to(out, Produced.with(TEXT, json(Pair.class)));
+    }
+
     /** Count the clicks of each user. */
     static void count(StreamsBuilder builder, String clicks, String out) {
         builder.stream(clicks, Consumed.with(TEXT, BYTES))
@@ -167,6 +182,7 @@ public class Streams {
         switch (job) {
             case "filter" -> filter(builder, clicks, out);
             case "join" -> join(builder, clicks, out);
+            case "pairs" -> pairs(builder, clicks, out);
             case "count" -> count(builder, clicks, out);
             case "sessions" -> sessions(builder, clicks, out);
             case "trending" -> trending(builder, clicks, out);

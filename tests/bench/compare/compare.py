@@ -20,6 +20,9 @@ because its committed progress lags too far to leave out a tenth. Memory is what
              kill to the next result
     keys     `count` with a tenth of the keys and with all of them, in Millrace only: CPU per record, once all keys are
              known
+    state    `count` with state beyond memory (--large 50000000): a record for each key in random order, then a fifth as
+             many with random keys. Memory is the peak (RSS). Then `restart` with this state
+    pairs    a join of two streams of 300 records per second within a day, which takes --large 51840000 records
 
 With --cluster, `millrace process run -b` takes the place of the Millrace broker: it runs the jobs over stored records
 against the same Apache Kafka as Kafka Streams. There is one more job, `words`: a word count through an internal topic.
@@ -42,18 +45,20 @@ import typing
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "wire" / "lib"))
 import harness
 import timing
-from sides import KafkaStreams, Millrace, Runner, Side, Use, cpu_seconds, memory_mib, use
+from sides import KafkaStreams, Millrace, Runner, Side, Use, cpu_seconds, memory_mib, peak_memory_mib, use
 
 JOBS = ["filter", "join", "sessions", "count", "trending"]
 CLUSTER_JOBS = [*JOBS, "words"]
 PARTITIONS = 4
 BATCH_SIZE = 65536
-DONE_S = 600
+DONE_S = 7200
 CLICKS_MS = 300000    # from the first to the last click
 CLOSING_MS = 200000   # after the last click, a record in each partition closes all windows
 CLICKS_OF_USER = 15
 TAGS = 100000
 WORDS_OF_LINE = 9
+PAIRS_PER_S = 300
+SCATTER = 2654435761  # a prime, so multiplying by it permutes the numbers below a smaller modulus
 
 
 # ---- records ---------------------------------------------------------------------------------------------
@@ -90,7 +95,8 @@ def write_lines(path: pathlib.Path, count: int) -> None:
 def store(sides: list[Side], topic: str, path: pathlib.Path) -> None:
     for broker in {side.broker for side in sides}:
         harness.millrace("topics", "create", topic, "-p", str(PARTITIONS), broker=broker)
-        harness.millrace("produce", topic, path, "-J", "-q", "-X", f"batch.size={BATCH_SIZE}", broker=broker)
+        harness.millrace("produce", topic, path, "-J", "-q", "-X", f"batch.size={BATCH_SIZE}", broker=broker,
+                         timeout_s=DONE_S)
 
 
 # ---- jobs over stored records ------------------------------------------------------------------------------
@@ -175,7 +181,7 @@ def write_keys(path: pathlib.Path, keys: int, more: int) -> None:
     chance = random.Random(2)
     with open(path, "w", encoding="ascii") as file:
         for number in range(keys + more):
-            key = number if number < keys else chance.randrange(keys)
+            key = number * SCATTER % keys if number < keys else chance.randrange(keys)
             file.write(f'{{"key":"user{key}","value":{{"id":{number},"price":{number % 100}}}}}\n')
 
 
@@ -213,7 +219,52 @@ def keys(sides: list[Side], chosen: argparse.Namespace, directory: pathlib.Path)
           f"with {chosen.keys:,}: {many / few:.2f} times as much", flush=True)
 
 
-OTHERS = {"live": live, "restart": restart, "keys": keys}
+def run_large(sides: list[Side], job: str, name: str, topic: str) -> None:
+    """Run a job with large state on both sides, compare the numbers of results, and print the figures."""
+    costs, counts = [], []
+    for side in sides:
+        cpu = run_job(side, job, name, topic, 0).cpu
+        memory = use(side, peak_memory_mib)
+        costs.append(sum(cpu))
+        print(f"{name:10}{type(side).__name__:14}{1e6 / sum(cpu):12,.0f}{cpu.application:12.2f}{cpu.broker:8.2f}"
+              f"{memory.application:12.1f}{memory.broker:8.1f}", flush=True)
+        if job == "count":
+            print(f"{name:10}{type(side).__name__:14}{timing.restart_ms(side, name, topic):8.0f} ms from kill -9 to "
+                  "the next result", flush=True)
+        side.stop(name)
+        if job == "pairs":
+            counts.append(len(harness.millrace("consume", f"{name}-out", "-F", ".", broker=side.broker,
+                                               timeout_s=DONE_S).stdout))
+    if len(set(counts)) > 1 or 0 in counts:
+        sys.exit(f"{name}: the numbers of results are {counts}")
+    if len(sides) > 1:
+        print(f"{name:10}{'ratio':14}{costs[1] / costs[0]:12.1f}", flush=True)
+
+
+def state(sides: list[Side], chosen: argparse.Namespace, directory: pathlib.Path) -> None:
+    write_keys(directory / "keys", chosen.large, chosen.large // 5)
+    store(sides, "many-keys", directory / "keys")
+    (directory / "keys").unlink()
+    run_large(sides, "count", "state", "many-keys")
+
+
+def pairs(sides: list[Side], chosen: argparse.Namespace, directory: pathlib.Path) -> None:
+    """Each like refers to a random earlier click."""
+    chance, count = random.Random(4), chosen.large // 2
+    start = int(time.time() * 1000) - count * 1000 // PAIRS_PER_S
+    for topic in ("liked", "likes"):
+        with open(directory / topic, "w", encoding="ascii") as file:
+            for number in range(count):
+                key = (chance.randrange(number + 1) if topic == "likes" else number) * SCATTER % count
+                file.write(f'{{"key":"post{key}","timestamp":{start + number * 1000 // PAIRS_PER_S},"value":'
+                           f'{{"id":{number},"user":"user{number % 9973}","price":{number % 100}}}}}\n')
+        store(sides, topic, directory / topic)
+        (directory / topic).unlink()
+    run_large(sides, "pairs", "pairs", "liked")
+
+
+OTHERS = {"live": live, "restart": restart, "keys": keys, "state": state, "pairs": pairs}
+LARGE_JOBS = ["state", "pairs"]  # only on request
 
 
 def main() -> None:
@@ -223,9 +274,10 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=2)
     parser.add_argument("--records", type=int, default=300000)
     parser.add_argument("--keys", type=int, default=1000000)
+    parser.add_argument("--large", type=int, default=10000000)
     chosen = parser.parse_args()
     known = CLUSTER_JOBS if chosen.cluster else [*JOBS, *OTHERS]
-    jobs = chosen.jobs.split(",") if chosen.jobs else known
+    jobs = chosen.jobs.split(",") if chosen.jobs else [job for job in known if job not in LARGE_JOBS]
     if not set(jobs) <= set(known):
         parser.error(f"the jobs are {', '.join(known)}")
     if chosen.cluster and not os.environ.get("KAFKA_LIBS"):

@@ -57,6 +57,12 @@ def memory_mib(pid: int) -> float:
     return 0
 
 
+def peak_memory_mib(pid: int) -> float:
+    """Return the most resident memory that a process has had, with mapped files and shared pages."""
+    lines = pathlib.Path(f"/proc/{pid}/status").read_text().splitlines()
+    return sum(int(line.split()[1]) / 1024 for line in lines if line.startswith("VmHWM:"))
+
+
 def plugin_words(job: str, name: str, topic: str) -> tuple[pathlib.Path, list[str]]:
     """Return the plugin of a job, and the options with which it reads `topic` and writes `name`-out."""
     plugin, ends = harness.BUILD / "tests" / "bench" / "compare" / f"{job}.so", ("clicks", "out")
