@@ -194,6 +194,16 @@ static bool range_is_valid(const mr_range *range)
            !(range->flags & ~MR_RANGE_TIME) && (!timed || range->lo.p);
 }
 
+/* Copy a bound of a range, which may be null. */
+static struct bytes copy_bound(struct out *to, mr_buf bound)
+{
+    to->len = 0;
+    if (!bound.p)
+        return bytes_of(NULL, 0);
+    out_bytes(to, bound.p, bound.n);
+    return bytes_or_empty(bytes_of(to->data, to->len));
+}
+
 mr_iter *task_host_scan(mr_task *handle, const mr_range *range)
 {
     struct task *task = host_task(handle);
@@ -211,12 +221,7 @@ mr_iter *task_host_scan(mr_task *handle, const mr_range *range)
     if (!iter)
         return NULL;
     int64_t now = task_lookup_time(task);
-    struct bytes low = host_bytes(range->lo), high = host_bytes(range->hi);
-    iter->high.len = 0;
-    if (high.data) {
-        out_bytes(&iter->high, high.data, high.len);
-        high = bytes_of(iter->high.data ? iter->high.data : (const uint8_t *)"", high.len);
-    }
+    struct bytes low = copy_bound(&iter->low, range->lo), high = copy_bound(&iter->high, range->hi);
     iter->kind = store->spec->decl->kind;
     iter->record = task->current;
     if (range->flags & MR_RANGE_TIME)

@@ -167,8 +167,10 @@ void task_destroy(struct task *task)
     }
     for (size_t i = 0; i < task->result.metric_count; i++)
         mem_free(task->result.metrics[i].name);
-    for (size_t i = 0; i < TASK_SCANS_MAX; i++)
+    for (size_t i = 0; i < TASK_SCANS_MAX; i++) {
+        out_done(&task->scans[i].low);
         out_done(&task->scans[i].high);
+    }
     mem_free(task->changes);
     outputs_done(&task->outputs);
     undo_log_done(&task->undo_log);

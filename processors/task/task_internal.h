@@ -86,7 +86,7 @@ struct mr_iter {
     uint32_t record; /* task.current when the scan began */
     struct kv_scan keys;
     struct timed_scan values; /* if the kind is MR_STORE_TIMED */
-    struct out high;          /* a copy of the upper bound */
+    struct out low, high;     /* copies of the bounds */
 };
 
 /* The causes of a failed effect (a host call that changes something). The setting `on.error`

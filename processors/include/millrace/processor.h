@@ -376,12 +376,16 @@ struct mr_host {
     int64_t (*add)(mr_task *, uint16_t store, mr_buf key, int64_t delta);
 
     /* Begins a scan of a store without windows. Returns NULL, with a sticky error, if there is no
-     * such store (MR_EINVAL) or if the current record has opened 16 scans (MR_ELIMIT). An effect on
-     * the store ends its scans: `next` then returns 0. The first scan of a store by key sorts all
-     * its keys; later scans, and those with MR_RANGE_TIME, are cheap. */
+     * such store (MR_EINVAL) or if the current record has opened 16 scans (MR_ELIMIT). The first
+     * scan of a store by key sorts all its keys; later scans, and those with MR_RANGE_TIME, are
+     * cheap. */
     mr_iter *(*scan)(mr_task *, const mr_range *);
     /* Returns 1 and the next row, or 0 at the end and for a NULL scan. The scan is closed at its
-     * end, by `close`, or when the callback returns. */
+     * end, by `close`, or when the callback returns. [0.3] You may change the store during a scan:
+     * `next` returns the first row of the range after the one that it returned last, in the store
+     * as it is now. So changes ahead of the scan show, and those at or behind it don't. A loop that
+     * always adds a row ahead never ends; with MR_RANGE_TIME, a new value comes after all others of
+     * its time. (Before 0.3, an effect on the store ended its scans.) */
     int (*next)(mr_task *, mr_iter *, mr_row *);
 
     /* EFFECT. Adds `delta` to the count of `key` in every window of the store that contains the

@@ -172,20 +172,36 @@ static void sort_rows(struct kv_table *table)
 
 /* ---- scans ----------------------------------------------------------------------------------- */
 
+/* Find the next row of a scan in the table as it is now. */
+static void seek_scan(struct kv_scan *scan)
+{
+    const struct kv_table *table = scan->table;
+    struct position next = seek(table, scan->from);
+    const struct kv_leaf *leaf = &table->leaves[next.leaf];
+    if (scan->begun && next.at < leaf->count &&
+        bytes_equal(key_at(table, leaf->rows[next.at]), scan->from))
+        next.at++;
+    scan->leaf = next.leaf;
+    scan->at = next.at;
+    scan->generation = table->generation;
+}
+
 void kv_scan_begin(
     struct kv_scan *scan, struct kv_table *table, struct bytes low, struct bytes high, int64_t now)
 {
     kv_finish_restore(table);
     if (!table->leaves)
         sort_rows(table);
-    struct position first = seek(table, bytes_or_empty(low));
-    *scan = (struct kv_scan){ table, first.leaf, first.at, high, table->generation, now };
+    *scan = (struct kv_scan){ .table = table, .from = low, .end = high, .now = now };
+    seek_scan(scan);
 }
 
 bool kv_scan_next(struct kv_scan *scan, struct store_row *ret)
 {
     const struct kv_table *table = scan->table;
-    while (scan->generation == table->generation && scan->leaf < table->leaf_count) {
+    if (scan->generation != table->generation)
+        seek_scan(scan);
+    while (scan->leaf < table->leaf_count) {
         const struct kv_leaf *leaf = &table->leaves[scan->leaf];
         if (scan->at == leaf->count) {
             scan->leaf++;
@@ -196,6 +212,8 @@ bool kv_scan_next(struct kv_scan *scan, struct store_row *ret)
         if (row->deleted || kv_row_is_gone(table, row, scan->now))
             continue;
         *ret = kv_row_read(row);
+        scan->from = ret->key; /* the block of a row stays until the write batch ends */
+        scan->begun = true;
         return !scan->end.data || bytes_compare(ret->key, scan->end) < 0;
     }
     return false;

@@ -89,7 +89,7 @@ struct kv_table {
     struct blocks rows;       /* the memory of the rows: see kv_row.h */
     struct kv_index index;
     size_t row_bytes;    /* size of the changelog, if it had one record for each row */
-    uint64_t generation; /* incremented by every change, which ends all open scans */
+    uint64_t generation; /* incremented by every change: open scans then seek again */
 
     struct kv_place *places; /* maps handles to rows; NULL until there is a handle */
     size_t place_count, place_capacity;
@@ -144,21 +144,22 @@ bool kv_table_row(const struct kv_table *table, struct kv_handle handle, struct 
  * `places`, then with `row` for the row itself. */
 void kv_table_prefetch_handle(const struct kv_table *table, struct kv_handle handle, bool row);
 
-/* A scan in progress. It ends when the table changes. */
+/* A scan in progress. It continues after changes of the table, but must not be used after an undo,
+ * or after the end of a write batch that has changed the table. */
 struct kv_scan {
     struct kv_table *table;
-    size_t leaf, at; /* the next row: a leaf, and an index in the leaf */
-    /* The scan ends before this key; data is NULL if there is no upper bound. The caller owns the
-     * bytes. */
-    struct bytes end;
+    struct bytes from; /* the lower bound; if `begun`, the key of the last row that was returned */
+    struct bytes end;  /* the scan ends before this key; data NULL: there is no upper bound */
+    bool begun;
+    size_t leaf, at; /* the next row, as of `generation`: a leaf, and an index in the leaf */
     uint64_t generation;
     int64_t now; /* rows whose time to live has ended at this time are left out */
 };
-/* Start to scan the keys from `low` (data NULL: from the first key) up to, but not
- * including, `high`. */
+/* Start to scan the keys from `low` (data NULL: from the first key) up to, but not including,
+ * `high`. The bytes of both must stay valid. */
 void kv_scan_begin(
     struct kv_scan *scan, struct kv_table *table, struct bytes low, struct bytes high, int64_t now);
-/* Return the next row. Returns false at the end, or if the table has changed. */
+/* Return the first row after the last one that was returned. Returns false at the end. */
 bool kv_scan_next(struct kv_scan *scan, struct store_row *ret);
 
 /* Drop rows whose time to live has ended at `time`. Some may be left for later calls. The undo log

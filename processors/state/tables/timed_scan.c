@@ -65,18 +65,29 @@ static void order_keys(struct timed_table *table)
 
 /* ---- scans ----------------------------------------------------------------------------------- */
 
+/* Find the next row or key of a scan in the table as it is now. */
+static void seek_scan(struct timed_scan *scan)
+{
+    const struct timed_table *table = scan->table;
+    scan->generation = table->generation;
+    if (scan->of_keys) {
+        struct bytes key = scan->last ? row_key(row_at(&table->log, scan->last)) : scan->low;
+        scan->key = scan->last ? tree_after(&table->keys, &key) : tree_at(&table->keys, &key);
+        return;
+    }
+    scan->root = scan->low.data ? timed_find(table, scan->low)->root : ROW_NONE;
+    if (scan->last)
+        scan->next = row_tree_next(&table->log, scan->root, scan->last);
+    else /* begin after the last row whose time is before `from` */
+        (void)row_tree_floor(
+            &table->log, scan->root, scan->from > 0 ? scan->from - 1 : -1, &scan->next);
+}
+
 void timed_scan_values(struct timed_scan *scan, struct timed_table *table, struct bytes key,
     int64_t from, int64_t to, int64_t now)
 {
-    row_ref root = key.data ? timed_find(table, key)->root : ROW_NONE, next;
-    /* The scan begins after the last row whose time is before `from`. */
-    (void)row_tree_floor(&table->log, root, from > INT64_MIN ? from - 1 : from, &next);
-    *scan = (struct timed_scan){ .table = table,
-        .generation = table->generation,
-        .time = to,
-        .now = now,
-        .root = root,
-        .next = next };
+    *scan = (struct timed_scan){ .table = table, .low = key, .from = from, .time = to, .now = now };
+    seek_scan(scan);
 }
 
 static bool next_value(struct timed_scan *scan, struct store_row *ret)
@@ -91,6 +102,7 @@ static bool next_value(struct timed_scan *scan, struct store_row *ret)
         if (row->flags & ROW_NULL || timed_is_gone(scan->table, at, scan->next, scan->now))
             continue;
         *ret = row_read(row);
+        scan->last = at;
         return true;
     }
     return false;
@@ -101,12 +113,10 @@ void timed_scan_keys(struct timed_scan *scan, struct timed_table *table, struct 
 {
     if (!table->ordered)
         order_keys(table);
-    *scan = (struct timed_scan){ .table = table,
-        .generation = table->generation,
-        .time = time,
-        .now = now,
-        .key = tree_at(&table->keys, &low),
-        .end = high };
+    *scan = (struct timed_scan){
+        .table = table, .of_keys = true, .low = low, .end = high, .time = time, .now = now
+    };
+    seek_scan(scan);
 }
 
 static bool next_key(struct timed_scan *scan, struct store_row *ret)
@@ -120,6 +130,7 @@ static bool next_key(struct timed_scan *scan, struct store_row *ret)
         if (!row)
             continue;
         *ret = row_read(row_at(&scan->table->log, row));
+        scan->last = row;
         return true;
     }
     return false;
@@ -128,6 +139,6 @@ static bool next_key(struct timed_scan *scan, struct store_row *ret)
 bool timed_scan_next(struct timed_scan *scan, struct store_row *ret)
 {
     if (scan->generation != scan->table->generation)
-        return false;
-    return scan->root ? next_value(scan, ret) : next_key(scan, ret);
+        seek_scan(scan);
+    return scan->of_keys ? next_key(scan, ret) : next_value(scan, ret);
 }

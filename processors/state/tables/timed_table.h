@@ -34,7 +34,7 @@ struct timed_table {
     struct row_log log;
     struct timed_slot *slots;
     size_t slot_count, key_count;
-    uint64_t generation; /* incremented by every change, which ends all open scans */
+    uint64_t generation; /* incremented by every change: open scans then seek again */
     int64_t next_check;  /* no value expires before this time */
     row_ref dirty;       /* the first row of this write batch; ROW_NONE: there is none */
     /* old rows that this write batch rewrites, and the budget in bytes for rewriting */
@@ -60,14 +60,17 @@ int timed_table_put(struct timed_table *table, const struct store_row *row) MUST
 struct bytes timed_table_get(
     const struct timed_table *table, struct bytes key, int64_t time, int64_t now);
 
-/* A scan in progress. It ends when the table changes. */
+/* A scan in progress. It continues after changes of the table, but must not be used after an undo
+ * or the end of the write batch. The bytes of the keys that begin it must stay valid. */
 struct timed_scan {
     struct timed_table *table;
-    uint64_t generation;
-    int64_t time, now;     /* the upper bound of times, and the current time */
-    row_ref root, next;    /* value scans: the root of the key's rows, and the next row */
-    struct tree_node *key; /* key scans: the next key */
-    struct bytes end;      /* the keys end before this one; the caller owns the bytes */
+    bool of_keys;
+    struct bytes low, end;   /* the bounds of the keys; a scan of values has only `low` */
+    int64_t from, time, now; /* the lower and the upper bound of times, and the current time */
+    row_ref last;            /* the last row that was returned; ROW_NONE: none yet */
+    uint64_t generation;     /* the state of the table for which the next three are valid */
+    row_ref root, next;      /* value scans: the root of the key's rows, and the next row */
+    struct tree_node *key;   /* key scans: the next key */
 };
 /* Scan the non-null values of one key, oldest first. Only times t with from <= t < to count. */
 void timed_scan_values(struct timed_scan *scan, struct timed_table *table, struct bytes key,
@@ -76,7 +79,7 @@ void timed_scan_values(struct timed_scan *scan, struct timed_table *table, struc
  * their bytes, each with the value that timed_table_get returns for `time`. */
 void timed_scan_keys(struct timed_scan *scan, struct timed_table *table, struct bytes low,
     struct bytes high, int64_t time, int64_t now);
-/* Return the next row. Returns false at the end, or if the table has changed. */
+/* Return the first row after the last one that was returned. Returns false at the end. */
 bool timed_scan_next(struct timed_scan *scan, struct store_row *ret);
 
 /* ---- shared by timed_table.c, timed_scan.c and timed_changelog.c ----------------------------- */

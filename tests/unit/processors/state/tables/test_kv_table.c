@@ -230,20 +230,37 @@ TEST(kv_table, rows_that_never_change_keep_no_long_changelog)
     mem_free(log.records);
 }
 
-TEST(kv_table, a_change_ends_open_scans)
+static void check_next(struct kv_scan *scan, const char *key, const char *value)
 {
+    struct store_row row;
+    cr_assert(kv_scan_next(scan, &row));
+    cr_assert(bytes_equal_text(row.key, key) && bytes_equal_text(row.value, value));
+}
+
+TEST(kv_table, a_scan_shows_the_changes_ahead_of_it)
+{
+    const struct bytes null = { NULL, 0 };
     struct undo_log undo_log = { 0 };
     struct kv_table table;
     struct kv_scan scan;
     struct store_row row;
     kv_table_init(&table, &undo_log);
-    cr_assert_eq(kv_put(&table, bytes_text("a"), bytes_text("1")), 0);
-    cr_assert_eq(kv_put(&table, bytes_text("b"), bytes_text("2")), 0);
-    kv_scan_begin(&scan, &table, (struct bytes){ NULL, 0 }, (struct bytes){ NULL, 0 }, 0);
-    cr_assert(kv_scan_next(&scan, &row));
-    cr_assert(bytes_equal_text(row.key, "a"));
+    for (const char *key = "bdfh"; *key; key++)
+        cr_assert_eq(kv_put(&table, bytes_of(key, 1), bytes_text("1")), 0);
+    kv_scan_begin(&scan, &table, null, null, 0);
+    cr_assert_eq(kv_put(&table, bytes_text("a"), bytes_text("2")), 0);
+    cr_assert(kv_scan_next(&scan, &row) && bytes_equal_text(row.key, "a"));
     cr_assert_eq(kv_put(&table, row.key, row.value), 0); /* key and value point into the table */
-    cr_assert(bytes_equal_text(kv_table_get(&table, bytes_text("a"), 0), "1"));
+    check_next(&scan, "b", "1");
+    cr_assert_eq(kv_put(&table, bytes_text("b"), null), 0);
+    cr_assert_eq(kv_put(&table, bytes_text("d"), null), 0);
+    cr_assert_eq(kv_put(&table, bytes_text("aa"), bytes_text("3")), 0);
+    cr_assert_eq(kv_put(&table, bytes_text("c"), bytes_text("4")), 0);
+    check_next(&scan, "c", "4");
+    cr_assert_eq(kv_put(&table, bytes_text("c"), bytes_text("a longer value")), 0);
+    cr_assert_eq(kv_put(&table, bytes_text("f"), bytes_text("5")), 0);
+    check_next(&scan, "f", "5");
+    check_next(&scan, "h", "1");
     cr_assert_not(kv_scan_next(&scan, &row));
     kv_table_clear_changes(&table);
     undo_log_discard(&undo_log);

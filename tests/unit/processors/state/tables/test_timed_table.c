@@ -405,7 +405,7 @@ TEST(timed_table, late_values_of_deleted_keys_are_not_restored)
     end(&world);
 }
 
-TEST(timed_table, a_change_ends_open_scans)
+TEST(timed_table, a_scan_shows_the_changes_ahead_of_it)
 {
     struct world world = { .random = random_seeded(1), .now = 5 };
     struct timed_scan keys, values;
@@ -420,7 +420,13 @@ TEST(timed_table, a_change_ends_open_scans)
     cr_assert(timed_scan_next(&values, &row));
     cr_assert_eq(timed_table_put(world.table, &row), 0); /* key and value point into the table */
     cr_assert(bytes_equal_text(timed_table_get(world.table, row.key, 5, 10), "1,"));
+    put(&world, 0, 4, 4);
+    put(&world, 1, 7, NONE);
+    put(&world, 2, 7, 5);
+    cr_assert(timed_scan_next(&keys, &row) && bytes_equal_text(row.value, "5,"));
     cr_assert_not(timed_scan_next(&keys, &row));
+    cr_assert(timed_scan_next(&values, &row) && bytes_equal_text(row.value, "1,"));
+    cr_assert(timed_scan_next(&values, &row) && bytes_equal_text(row.value, "2,"));
     cr_assert_not(timed_scan_next(&values, &row));
     finish(&world, true, true);
     end(&world);
