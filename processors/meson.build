@@ -111,6 +111,7 @@ processors_sources = isolation_sources + files(
   'task/host.c',
   'task/host_state.c',
   'task/input_reader.c',
+  'task/lookups.c',
   'task/migrate.c',
   'task/migrate_rows.c',
   'task/outputs.c',

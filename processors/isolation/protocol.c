@@ -185,8 +185,10 @@ void message_run_write(
         out_u8(out, request->inputs[i].active);
         out_u8(out, request->inputs[i].stored);
         out_u64(out, request->inputs[i].skip_to);
-        if (request->inputs[i].internal)
-            out_u64(out, request->inputs[i].time);
+        if (!request->inputs[i].internal)
+            continue;
+        out_u64(out, request->inputs[i].time);
+        out_u64(out, request->inputs[i].awaited);
     }
     for (size_t i = 0; i < request->target_count; i++) {
         out_u32(out, (uint32_t)request->targets[i].partitions);
@@ -240,8 +242,10 @@ int message_run_read(
         request->inputs[i].active = cursor_u8(from);
         request->inputs[i].stored = cursor_u8(from);
         request->inputs[i].skip_to = cursor_i64(from);
-        if (request->inputs[i].internal)
-            request->inputs[i].time = cursor_i64(from);
+        if (!request->inputs[i].internal)
+            continue;
+        request->inputs[i].time = cursor_i64(from);
+        request->inputs[i].awaited = cursor_i64(from);
     }
     for (size_t i = 0; i < request->target_count; i++) {
         request->targets[i].partitions = cursor_i32(from);

@@ -239,6 +239,7 @@ struct writer_statement activity_statement(
         statement.idle = loop->result->finished;
     } else if (now_ns >= activity_silence_ns(loop)) {
         statement.idle = loop->result->next_due == INT64_MAX;
+        statement.silent = !statement.idle;
         int64_t silent = silent_time(loop, now_ns);
         time = silent > time ? silent : time;
     }

@@ -78,6 +78,21 @@ bool task_loop_update_input(struct task_loop *loop, size_t input, struct input_r
     return given->skip_to > position;
 }
 
+void task_loop_await_writers(struct task_loop *loop, size_t input)
+{
+    const struct task_loop_input *own = &loop->inputs[input];
+    struct task_request_input *given = &loop->request->inputs[input];
+    if (!own->writers || !settings_aligns_tables(task_settings(loop->task)))
+        return;
+    int64_t before = given->awaited;
+    given->awaited = own->ended && own->consumed ? INT64_MAX : writers_awaited_time(own->writers);
+    for (size_t i = 0; given->awaited > before && i < loop->request->input_count; i++)
+        loop->step_needed |= task_chunks_held(loop->task, i) > 0;
+    /* The watermark does not pass the writers of a table. */
+    loop->step_needed |=
+        before <= loop->result->next_due && loop->result->next_due < given->awaited;
+}
+
 bool task_loop_has_read_tables(const struct task_loop *loop)
 {
     const struct task_checkpoint *progress = &loop->result->progress;

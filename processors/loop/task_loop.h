@@ -39,6 +39,7 @@ struct task_logger {
 struct task_loop_input {
     struct writers *writers; /* of an internal topic; otherwise NULL */
     bool consumed;           /* all records are processed */
+    bool ended;              /* no further record will be read; set by the owner */
     bool advanced;           /* records were processed since behind_since_ns was updated */
     int64_t behind_since_ns; /* since when it has held the watermark back; -1: it does not */
 };
@@ -85,6 +86,9 @@ struct input_reading {
  * the next step skips these offsets. Returns whether there are such offsets. They alone do not set
  * step_needed. */
 bool task_loop_update_input(struct task_loop *loop, size_t input, struct input_reading reading);
+/* Update which writers of an internal input the task waits for: see LOOKUPS in task.h. Call it
+ * after task_loop_update_input. */
+void task_loop_await_writers(struct task_loop *loop, size_t input);
 /* Return whether the task has processed the records that its tables had at the first start. */
 bool task_loop_has_read_tables(const struct task_loop *loop);
 

@@ -2,15 +2,18 @@
 #include "processors/loop/writers.h"
 
 #include "protocol/base/mem.h"
+#include "protocol/base/numbers.h"
 #include "protocol/kafka/record.h"
 
 enum {
     /* The type of the control records. Kafka's own types begin at 0, and clients skip others. */
     STATEMENT_TYPE = 0x4d52,
     KEY_SIZE = 4,    /* i16 version, i16 type */
-    VALUE_SIZE = 17, /* i32 task, i32 task count, i64 time, u8 idle */
+    VALUE_SIZE = 17, /* i32 task, i32 task count, i64 time, u8 idle; then u8 silent, if set */
     WRITERS_MAX = 1 << 16,
-    SAVED_SIZE = 9, /* i64 time, u8 idle */
+    SAVED_SIZE = 9, /* i64 time, u8 with these flags */
+    SAVED_IDLE = 1,
+    SAVED_SILENT = 2,
 };
 
 /* ---- statements ------------------------------------------------------------------------------ */
@@ -18,18 +21,19 @@ enum {
 void writer_statement_write(
     const struct writer_statement *statement, int64_t now_ms, struct out *out)
 {
-    uint8_t key[KEY_SIZE] = { 0 }, value[VALUE_SIZE];
+    uint8_t key[KEY_SIZE] = { 0 }, value[VALUE_SIZE + 1];
     be_put16(key + 2, STATEMENT_TYPE);
     be_put32(value, (uint32_t)statement->task);
     be_put32(value + 4, (uint32_t)statement->task_count);
     be_put64(value + 8, (uint64_t)statement->time);
     value[16] = statement->idle;
+    value[VALUE_SIZE] = statement->silent;
     struct batch_options options = batch_options_plain(CODEC_NONE);
     options.attributes = BATCH_ATTRIBUTE_CONTROL;
     struct record_view record = {
         .timestamp = now_ms,
         .key = bytes_of(key, sizeof(key)),
-        .value = bytes_of(value, sizeof(value)),
+        .value = bytes_of(value, VALUE_SIZE + (size_t)statement->silent),
     };
     struct batch_builder builder = { 0 };
     batch_builder_begin(&builder, &options);
@@ -51,7 +55,8 @@ static bool read_statement(const struct batch_view *batch, struct writer_stateme
     *ret = (struct writer_statement){ .task = (int32_t)be_get32(value),
         .task_count = (int32_t)be_get32(value + 4),
         .time = (int64_t)be_get64(value + 8),
-        .idle = value[16] };
+        .idle = value[16],
+        .silent = record.value.len > VALUE_SIZE && value[VALUE_SIZE] };
     return ret->task >= 0 && ret->task < ret->task_count && ret->task_count <= WRITERS_MAX &&
            (ret->time == TASK_NO_TIME || partition_time_valid(ret->time));
 }
@@ -78,11 +83,12 @@ static void apply(struct writers *writers, const struct writer_statement *statem
     if (count > writers->count)
         writers->all = mem_realloc(writers->all, count * sizeof(*writers->all));
     for (size_t i = writers->count; i < count; i++)
-        writers->all[i] = (struct writer){ TASK_NO_TIME, false, -1 };
+        writers->all[i] = (struct writer){ .time = TASK_NO_TIME, .behind_since_ns = -1 };
     writers->count = count;
     struct writer *writer = &writers->all[statement->task];
     writer->time = statement->time;
     writer->idle = statement->idle;
+    writer->silent = statement->silent;
 }
 
 void writers_pass(struct writers *writers, int64_t position)
@@ -125,6 +131,22 @@ int64_t writers_newest_time(const struct writers *writers)
     return newest;
 }
 
+int64_t writers_awaited_time(const struct writers *writers)
+{
+    int64_t low = writers->count ? INT64_MAX : TASK_NO_TIME;
+    for (size_t i = 0; i < writers->count; i++) {
+        if (!writers->all[i].idle && !writers->all[i].silent)
+            low = int64_min(low, writers->all[i].time);
+    }
+    for (size_t i = writers->ahead_first; i < writers->ahead_count; i++) {
+        const struct writer_statement *next = &writers->ahead[i].statement;
+        bool known = (size_t)next->task < writers->count;
+        if (!next->idle && !next->silent)
+            low = int64_min(low, known ? writers->all[next->task].time : TASK_NO_TIME);
+    }
+    return low;
+}
+
 /* Return the time from which a writer is ignored; INT64_MAX: not until something changes. */
 static int64_t counts_until(struct writer *writer, const struct writers_moment *moment)
 {
@@ -164,7 +186,8 @@ void writers_save(const struct writers *writers, struct out *out)
     for (size_t i = 0; i < writers->count; i++) {
         uint8_t *to = out_add(out, SAVED_SIZE);
         le_put64(to, (uint64_t)writers->all[i].time);
-        to[8] = writers->all[i].idle;
+        to[8] =
+            (writers->all[i].idle ? SAVED_IDLE : 0) | (writers->all[i].silent ? SAVED_SILENT : 0);
     }
 }
 
@@ -177,7 +200,10 @@ bool writers_restore(struct writers *writers, struct bytes *from)
     writers->all = mem_realloc(writers->all, count * sizeof(*writers->all));
     writers->count = count;
     for (size_t i = 0; i < count; i++, at += SAVED_SIZE)
-        writers->all[i] = (struct writer){ (int64_t)le_get64(at), at[8], -1 };
+        writers->all[i] = (struct writer){ .time = (int64_t)le_get64(at),
+            .idle = at[8] & SAVED_IDLE,
+            .silent = at[8] & SAVED_SILENT,
+            .behind_since_ns = -1 };
     from->len -= 4 + count * SAVED_SIZE;
     from->data = at;
     return true;

@@ -26,6 +26,7 @@ struct writer_statement {
     int32_t task, task_count; /* number of the writing task, and how many there are */
     int64_t time;             /* TASK_NO_TIME: not known yet */
     bool idle;
+    bool silent; /* it would be idle, but has open windows or timers */
 };
 /* Append the control batch of a statement. `now_ms` is its timestamp. */
 void writer_statement_write(
@@ -33,7 +34,7 @@ void writer_statement_write(
 
 struct writer {
     int64_t time;
-    bool idle;
+    bool idle, silent;
     /* since when this idle writer has held the reader's time back; -1: it does not */
     int64_t behind_since_ns;
 };
@@ -62,6 +63,9 @@ void writers_pass(struct writers *writers, int64_t position);
 bool writers_are_idle(const struct writers *writers);
 /* Return the greatest time of a writer, or TASK_NO_TIME. */
 int64_t writers_newest_time(const struct writers *writers);
+/* Return the lowest time of the writers that are not silent, or that have ended their silence in
+ * the records that were read. Returns INT64_MAX if there is none. */
+int64_t writers_awaited_time(const struct writers *writers);
 
 /* The arguments of writers_update. */
 struct writers_moment {

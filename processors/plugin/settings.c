@@ -587,3 +587,15 @@ const char *settings_store_name(const struct store_spec *store)
 {
     return store->decl->kind == STORE_TIMERS ? "timers" : store->decl->name;
 }
+
+bool settings_aligns_tables(const struct task_settings *settings)
+{
+    bool streams = false, tables = false, internal = false;
+    for (size_t i = 0; i < settings->input_count; i++) {
+        uint16_t role = settings->processor->inputs[i]->role;
+        streams |= role == MR_IN_STREAM;
+        tables |= role == MR_IN_TABLE;
+        internal |= role != MR_IN_GLOBAL && settings->internal[i];
+    }
+    return streams && tables && internal;
+}

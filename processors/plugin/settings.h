@@ -141,5 +141,8 @@ static inline bool settings_output_is_internal(const struct task_settings *setti
 const char *settings_store_name(const struct store_spec *store);
 /* Return the length of a list that ends with NULL; 0 for a NULL list. */
 size_t settings_list_count(const void *const *list);
+/* Return whether the processor has a stream and a table, and one of them is an internal topic: see
+ * LOOKUPS in task/task.h. */
+bool settings_aligns_tables(const struct task_settings *settings);
 
 #endif

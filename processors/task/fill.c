@@ -4,6 +4,7 @@
 
 #include "processors/plugin/module.h"
 #include "processors/task/host_state.h"
+#include "processors/task/lookups.h"
 #include "processors/task/record_clock.h"
 #include "protocol/base/mem.h"
 
@@ -39,12 +40,14 @@ static const mr_extra *decode_headers(struct task *task, const struct record_vie
 /* Move the next record of a table into task->changes. The plugin does not get this record. */
 static void add_change(struct task *task, struct task_input *input, struct task_order order)
 {
+    int64_t clock = input->internal ? record_clock_take(&input->reader.head) : TASK_NO_TIME;
     const struct record_view *head = &input->reader.head;
     mem_grow(task->changes, &task->change_capacity, task->change_count + 1);
     task->changes[task->change_count++] = (struct task_change){ .key = head->key,
         .value = head->value,
         .ts = head->timestamp,
         .offset = head->offset,
+        .clock = clock,
         .order = order,
         .slot = (uint32_t)(input - task->inputs),
         .before = task->rec_count };
@@ -151,7 +154,9 @@ static struct task_next find_next(struct task *task, struct task_input *input)
     enum input_reader_outcome outcome =
         input_reader_peek(&input->reader, &task->compressor, input->in_array);
     int64_t ts = clock.time;
-    if (outcome == INPUT_READER_RECORD) {
+    if (task->aligns && input->internal) {
+        ts = task_internal_order(task, input, outcome);
+    } else if (outcome == INPUT_READER_RECORD) {
         int64_t own = input->reader.head.timestamp;
         (void)partition_clock_add(&clock, own, task->settings->time_jump_max_ms);
         ts = clock.time;
@@ -195,10 +200,12 @@ static void queue_sift(struct task *task, size_t at)
 }
 
 /* Return whether an input has no next record, in its chunks or in its log, and so can be
- * ignored. */
+ * ignored. A table is not ignored while older changes may come through its internal topic. */
 static bool is_caught_up(const struct task *task, const struct task_next *next)
 {
-    return next->outcome == INPUT_READER_EMPTY && !task->request.inputs[next->slot].stored;
+    const struct task_request_input *given = &task->request.inputs[next->slot];
+    return next->outcome == INPUT_READER_EMPTY && !given->stored &&
+           !(task->aligns && next->table && given->awaited != INT64_MAX);
 }
 
 static void queue_build(struct task *task)
@@ -261,6 +268,8 @@ enum step_result task_fill_array(struct task *task)
         if (first->outcome == INPUT_READER_BAD)
             return stop_at_damage(task, input);
         if (first->outcome != INPUT_READER_RECORD || array_is_complete(task, input))
+            break;
+        if (task->aligns && first->table && task_holds_change(task, first->order.ts))
             break;
         if (input->passed)
             add_record(task, input, first->order);

@@ -7,6 +7,7 @@
 #include "processors/plugin/module.h"
 #include "processors/state/home.h"
 #include "processors/state/tables/kv_table.h"
+#include "processors/task/lookups.h"
 
 /* ---- stores ---------------------------------------------------------------------------------- */
 
@@ -123,6 +124,9 @@ mr_buf task_host_get(mr_task *handle, uint16_t index, mr_buf key)
     if (!store)
         return (mr_buf){ NULL, 0 };
     note_current(task);
+    if (store->versions)
+        return host_buf(
+            timed_table_get(timed_of(store), host_bytes(key), task_table_time(task, store), 0));
     int64_t now = task_lookup_time(task);
     if (store->spec->decl->kind == MR_STORE_TIMED)
         return host_buf(
@@ -226,6 +230,8 @@ mr_iter *task_host_scan(mr_task *handle, const mr_range *range)
     iter->record = task->current;
     if (range->flags & MR_RANGE_TIME)
         timed_scan_values(&iter->values, timed_of(store), low, range->from, range->to, now);
+    else if (store->versions)
+        timed_scan_keys(&iter->values, timed_of(store), low, high, task_table_time(task, store), 0);
     else if (iter->kind == MR_STORE_TIMED)
         timed_scan_keys(&iter->values, timed_of(store), low, high, task_current_time(task), now);
     else

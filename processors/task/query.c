@@ -70,7 +70,8 @@ struct reading {
     struct store_read read; /* must be the first member */
     struct task_query *query;
     size_t rows_max;
-    bool counts; /* the store is a MR_STORE_COUNT */
+    bool counts;   /* the store is a MR_STORE_COUNT */
+    bool versions; /* it is declared as MR_STORE_KV, but has versions: see lookups.h */
 };
 
 static bool is_wanted(const struct task_query *query, struct bytes key)
@@ -86,6 +87,8 @@ static void add_row(struct store_read *read, const struct state_row *row)
     if (!is_wanted(query, row->key))
         return;
     struct state_row found = *row;
+    if (reading->versions)
+        found = (struct state_row){ .key = row->key, .value = row->value };
     if (reading->counts) {
         found.has |= STATE_NUMBER;
         found.number = row->value.len == 8 ? (int64_t)be_get64(row->value.data) : 0;
@@ -110,7 +113,7 @@ void task_query(struct task *task, struct task_query *query)
     bool global = store->spec->global && task->global;
     struct reading reading = {
         .read = { .key = is_one_key(query) ? query->from : bytes_of(NULL, 0),
-            .time = query->time,
+            .time = store->versions ? TASK_TIME_MAX : query->time,
             .cursor = query->cursor,
             .effort = QUERY_EFFORT,
             .each = add_row },
@@ -118,6 +121,7 @@ void task_query(struct task *task, struct task_query *query)
         .rows_max =
             query->rows_max && query->rows_max < QUERY_ROWS_MAX ? query->rows_max : QUERY_ROWS_MAX,
         .counts = store->spec->decl->kind == MR_STORE_COUNT,
+        .versions = store->versions,
     };
     query->rows.len = query->count = 0;
     query->done = global && task->index > 0; /* all tasks have the same rows */

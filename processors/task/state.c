@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "processors/state/home.h"
+#include "processors/task/lookups.h"
 #include "protocol/base/numbers.h"
 
 /* ---- saving ---------------------------------------------------------------------------------- */
@@ -172,6 +173,7 @@ int task_apply_checkpoint(struct task *task, const struct task_checkpoint *check
     task->finish_at = checkpoint->finish_at;
     task->end_called = checkpoint->finished;
     task->counters = checkpoint->counters;
+    task_keep_versions(task, checkpoint);
     task_update_progress(task);
     for (size_t i = 0; i < checkpoint->store_count; i++) {
         const struct task_checkpoint_store *saved = &checkpoint->stores[i];

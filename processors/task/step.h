@@ -24,6 +24,8 @@ enum step_result {
 
 /* ---- task.c ---------------------------------------------------------------------------------- */
 
+/* Create the empty rows of a store, as store->spec describes them. */
+void task_create_store(struct task *task, struct task_store *store);
 /* Return whether the stores take no more memory than state.bytes.max. */
 bool task_state_fits(const struct task *task);
 /* Return whether the write batch has reached one of its limits and must be sealed. */

@@ -2,15 +2,7 @@
 #include "processors/task/step.h"
 
 #include "processors/state/tables/kv_table.h"
-
-/* Apply one record of a table. Returns false if its key is null or too long. */
-static bool apply(struct task *task, const struct task_input *input, const struct store_row *row)
-{
-    const struct task_store *store = &task->stores[task->processor->inputs[input->input]->store];
-    if (store->spec->decl->kind == MR_STORE_TIMED)
-        return timed_table_put((struct timed_table *)store->rows, row) == 0;
-    return kv_table_put((struct kv_table *)store->rows, row) == 0;
-}
+#include "processors/task/lookups.h"
 
 /* Return the time of a change: its timestamp or, if that is invalid, the time of its partition. */
 static int64_t change_time(const struct task_input *input, int64_t ts)
@@ -20,17 +12,27 @@ static int64_t change_time(const struct task_input *input, int64_t ts)
     return input->time.clock.time == TASK_NO_TIME ? 0 : input->time.clock.time;
 }
 
+/* Apply one record of a table. Returns false if its key is null or too long. */
+static bool apply(struct task *task, const struct task_change *change)
+{
+    const struct task_input *input = &task->inputs[change->slot];
+    const struct task_store *store = &task->stores[task->processor->inputs[input->input]->store];
+    const struct store_row row = { .key = change->key,
+        .value = change->value,
+        .time = store->versions ? task_version_time(task, input, change)
+                                : change_time(input, change->ts) };
+    if (store->spec->decl->kind == MR_STORE_TIMED)
+        return timed_table_put((struct timed_table *)store->rows, &row) == 0;
+    return kv_table_put((struct kv_table *)store->rows, &row) == 0;
+}
+
 void task_apply_changes(struct task *task, uint32_t index, int64_t until)
 {
     while (task->change_first < task->change_count) {
         const struct task_change *change = &task->changes[task->change_first];
-        const struct task_input *input = &task->inputs[change->slot];
         if (change->before > index || change->order.ts > until)
             break;
-        struct store_row row = {
-            .key = change->key, .value = change->value, .time = change_time(input, change->ts)
-        };
-        if (!apply(task, input, &row))
+        if (!apply(task, change))
             task->counters.dropped++;
         task->change_first++;
         task_note_change(task, change);
@@ -41,12 +43,16 @@ void task_apply_changes(struct task *task, uint32_t index, int64_t until)
 void task_apply_record(struct task *task, uint32_t index)
 {
     const mr_rec *rec = &task->recs[index];
-    const struct task_input *input = &task->inputs[task->metas[index].slot];
-    struct store_row row = {
+    const struct task_meta *meta = &task->metas[index];
+    const struct task_change change = {
         .key = { (const uint8_t *)rec->key.p, rec->key.n },
         .value = { (const uint8_t *)rec->value.p, rec->value.n },
-        .time = change_time(input, rec->ts),
+        .ts = rec->ts,
+        .offset = rec->offset,
+        .clock = meta->clock,
+        .order = meta->order,
+        .slot = meta->slot,
     };
     /* The plugin got the record and decides how to handle a wrong key. */
-    (void)apply(task, input, &row);
+    (void)apply(task, &change);
 }

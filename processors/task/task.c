@@ -34,15 +34,17 @@
 
 #include "processors/plugin/input_flags.h"
 #include "processors/state/tables/kv_table.h"
+#include "processors/task/lookups.h"
 #include "processors/task/proxy.h"
 #include "processors/task/step.h"
 #include "protocol/base/mem.h"
+#include "protocol/base/numbers.h"
 #include "protocol/text/c_locale.h"
 #include "protocol/text/url_passwords.h"
 
 /* ---- create and destroy ---------------------------------------------------------------------- */
 
-static void create_store(struct task *task, struct task_store *store)
+void task_create_store(struct task *task, struct task_store *store)
 {
     const struct store_spec *spec = store->spec;
     if (spec->window) {
@@ -68,8 +70,10 @@ struct task *task_create(const struct task_settings *settings, int32_t index)
     task->settings = settings;
     task->processor = settings->processor;
     task->index = index;
+    task->aligns = index != TASK_GLOBAL && settings_aligns_tables(settings);
     task->request.advance_to = task->watermark = TASK_NO_TIME;
     task->result.next_due = task->result.next_wall_ms = INT64_MAX;
+    task->watermark_max = INT64_MAX;
     task->finish_at = TASK_NO_TIME;
     task->request.write_batch_bytes = TASK_WRITE_BATCH_BYTES;
     task->request.write_batch_bytes_max = TASK_WRITE_BATCH_BYTES_MAX;
@@ -78,7 +82,7 @@ struct task *task_create(const struct task_settings *settings, int32_t index)
         struct task_store *store = &task->stores[i];
         store->spec = &settings->stores[i];
         input_reader_init(&store->changelog_reader, 0);
-        create_store(task, store);
+        task_create_store(task, store);
     }
     task->request.target_count = settings->output_count + settings->store_count + 1;
     task->request.targets = mem_zalloc(task->request.target_count, sizeof(*task->request.targets));
@@ -127,9 +131,11 @@ void task_add_input(struct task *task, uint16_t input, int32_t partition, struct
     size_t last = task->input_count - 1;
     request->input_count = progress->input_count = task->input_count;
     request->inputs = mem_realloc(request->inputs, task->input_capacity * sizeof(*request->inputs));
-    request->inputs[last] = (struct task_request_input){
-        .input = input, .internal = added->internal, .active = true, .time = saved->time.clock.time
-    };
+    request->inputs[last] = (struct task_request_input){ .input = input,
+        .internal = added->internal,
+        .active = true,
+        .time = saved->time.clock.time,
+        .awaited = INT64_MAX };
     progress->inputs =
         mem_realloc(progress->inputs, task->input_capacity * sizeof(*progress->inputs));
     progress->inputs[last] = (struct task_checkpoint_input){ topic, partition, saved->position,
@@ -164,6 +170,7 @@ void task_destroy(struct task *task)
         input_reader_done(&store->changelog_reader);
         store->rows->ops->destroy(store->rows);
         migration_free(store->migration);
+        mem_free(store->versions);
     }
     for (size_t i = 0; i < task->result.metric_count; i++)
         mem_free(task->result.metrics[i].name);
@@ -296,9 +303,11 @@ int task_check_limits(struct task *task)
 static void expire_rows(struct task *task)
 {
     int64_t due = task_next_due(task), time = due < task->watermark ? due : task->watermark;
-    for (size_t i = 0; time != TASK_NO_TIME && i < task->settings->store_count; i++) {
+    for (size_t i = 0; i < task->settings->store_count; i++) {
         struct state_store *rows = task->stores[i].rows;
-        if (rows->ops->expire)
+        if (task->stores[i].versions) /* the changes that MR_IN_FIRST reads have the time 0 */
+            rows->ops->expire(rows, int64_max(time, task->stores[i].spec->ttl_ms));
+        else if (rows->ops->expire && time != TASK_NO_TIME)
             rows->ops->expire(rows, time);
     }
 }
@@ -321,6 +330,7 @@ static void begin_write_batch(struct task *task)
     task_result_clear(&task->result);
     task_begin_migration(task);
     task->rollback_watermark = task->watermark;
+    task->watermark_max = task->aligns ? task->watermark : INT64_MAX;
     task->rollback_emission = task->emission;
     task->rollback_counters = task->counters;
     task->rollback_finish_at = task->finish_at;
@@ -409,6 +419,8 @@ static enum step_result fill_write_batch(struct task *task)
             result = next_array(task);
             if (result != STEP_OK)
                 return result;
+            if (task->aligns && task_limit_watermark(task))
+                continue;
             if (task->rec_count == 0 && task->change_count == 0 && !advance_idle_time(task))
                 return task->request.finish ? task_finish(task) : STEP_OK;
             if (task->rec_count == 0)

@@ -41,6 +41,13 @@
  *   The time of an internal topic does not follow its records, but the times of the tasks that
  *   write it (processors/loop/writers.h). It advances between two steps, so a window or a timer can
  *   come after records with a later time.
+ * LOOKUPS
+ *   If a processor has a stream and a table, and one of them is an internal topic, then a record
+ *   also waits for older records that the writers of this topic have yet to write. The records of
+ *   an internal topic are then ordered by their clocks (record_clock.h). A change of a table waits
+ *   until the writers of the streams have reached its time, or a record of a stream has. A record
+ *   of a stream waits until the writers of the tables have passed its time. Nothing waits for a
+ *   writer in a silence. lookups.c has the rest.
  * LATE RECORDS
  *   A window has ended for a partition when the partition's own time has reached the window's
  *   end + grace. A record counts in the windows that contain its time and that have not ended for
@@ -171,7 +178,9 @@ struct task_request {
         bool stored;     /* the log has records that the task has not received yet */
         int64_t skip_to; /* skip the records before this offset, because they were deleted */
         int64_t time;    /* for an internal topic: the lowest time of the tasks that write it */
-    } * inputs;          /* in the order of task_add_input */
+        /* For an internal topic: the same for the writers that LOOKUPS wait for; INT64_MAX: none */
+        int64_t awaited;
+    } * inputs; /* in the order of task_add_input */
     size_t input_count;
     struct task_target *targets; /* the outputs, then the changelogs, then the dead-letter topic */
     size_t target_count;

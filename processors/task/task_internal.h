@@ -50,6 +50,7 @@ struct task_next {
 struct task_change {
     struct bytes key, value;
     int64_t ts, offset;
+    int64_t clock; /* as in struct task_meta */
     struct task_order order;
     uint32_t slot;   /* index in task.inputs */
     uint32_t before; /* applied before task.recs[before] is processed */
@@ -59,6 +60,7 @@ struct task_store {
     const struct store_spec *spec;
     struct state_store *rows;
     struct window_store *windows; /* the same as `rows`, if the store has windows; otherwise NULL */
+    struct task_versions *versions; /* of a table: see lookups.h; or NULL */
     int64_t log_begin; /* the changelog has no records of this store before this offset */
     int64_t log_start; /* the changelog offset from which the last checkpoint restores the store */
     struct migration *migration; /* set while old rows are converted; otherwise NULL */
@@ -123,6 +125,8 @@ struct task {
     bool write_batch_sealed; /* the next step must first finish the sealed write batch */
     uint64_t seq;            /* number of write batches sealed since the first load */
     int64_t watermark, rollback_watermark; /* task_update_watermark raises the watermark */
+    bool aligns;                           /* see settings_aligns_tables */
+    int64_t watermark_max;                 /* see task_limit_watermark */
     /* the watermark at which a window or a timer may be due next; INT64_MAX: none */
     int64_t boundary;
     int64_t array_high; /* the greatest time that an input reaches within the array */

@@ -90,6 +90,7 @@ int64_t task_update_watermark(struct task *task)
     }
     if (low == INT64_MAX) /* no input counts */
         low = newest_time(task);
+    low = int64_min(low, task->watermark_max);
     if (low > task->watermark)
         task->watermark = low;
     return task->watermark;

@@ -82,6 +82,7 @@ unit_tests = {
   'processors/engine/instances': [engine_dep],
   'processors/engine/internal': [engine_dep],
   'processors/engine/internal_changes': [engine_dep],
+  'processors/engine/internal_tables': [engine_dep],
   'processors/engine/processor_workers': [engine_dep],
   'processors/engine/module_runs': [engine_dep],
   'processors/engine/processor_changes': [engine_dep],

@@ -37,6 +37,7 @@ static int fill_input(struct attempt *attempt, struct fed_task *fed, size_t inde
         .stored = !feed->at_end || attempt->unreachable };
     if (task_loop_update_input(loop, index, reading))
         loop->step_needed = true; /* so that the group has no lag after a marker */
+    task_loop_await_writers(loop, index);
     return 0;
 }
 
@@ -134,6 +135,7 @@ static bool find_statement(const struct attempt *attempt, struct writer_statemen
         activity_statement(&attempt->own.loop, false, attempt->stated.time, attempt->activity_ns);
     ret->task_count = attempt->processor->layout.tasks;
     return !attempt->stated.task_count || ret->idle != attempt->stated.idle ||
+           ret->silent != attempt->stated.silent ||
            (!ret->idle && ret->time != attempt->stated.time);
 }
 

@@ -344,7 +344,8 @@ void rescale_open(struct processor *processor)
     }
     processor->rescale = rescale;
     if (!rescale->required &&
-        (!stored || stored != count || count >= processor_partitions(processor)))
+        (!stored || stored != count || settings_aligns_tables(&processor->settings) ||
+            count >= processor_partitions(processor)))
         rescale_free(processor);
 }
 

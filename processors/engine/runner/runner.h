@@ -71,7 +71,7 @@ struct runner {
     /* `announced` is the last watermark message sent to the task's internal output topics
      * (runner_announce.c). `announcing` is the message in `writes`. */
     struct runner_announced {
-        bool made, idle;
+        bool made, idle, silent;
         int64_t time, at_ns;
     } announced, announcing;
     struct out watermark_message; /* the control batch in `writes` */

@@ -25,7 +25,7 @@ static struct writer_statement current_message(const struct runner *runner, int6
 static bool is_new(const struct runner *runner, const struct writer_statement *message)
 {
     const struct runner_announced *last = &runner->announced;
-    return !last->made || message->idle != last->idle ||
+    return !last->made || message->idle != last->idle || message->silent != last->silent ||
            (!message->idle && message->time != last->time);
 }
 
@@ -45,7 +45,8 @@ static void add_message(struct runner *runner, const struct writer_statement *me
         for (int32_t p = 0; topic && p < topic->log_count; p++)
             write_batch_append(&runner->writes, topic->logs[p], batch);
     }
-    runner->announcing = (struct runner_announced){ true, message->idle, message->time, now };
+    runner->announcing =
+        (struct runner_announced){ true, message->idle, message->silent, message->time, now };
 }
 
 void runner_add_watermark(struct runner *runner)
@@ -56,6 +57,7 @@ void runner_add_watermark(struct runner *runner)
         return;
     struct writer_statement message = current_message(runner, now);
     bool is_due = !runner->announced.made || message.idle != runner->announced.idle ||
+                  message.silent != runner->announced.silent ||
                   now >= runner->announced.at_ns + ANNOUNCE_MS * CLOCK_NS_PER_MS;
     if (is_new(runner, &message) && is_due)
         add_message(runner, &message, now);
@@ -93,7 +95,8 @@ void runner_update_watermark(struct runner *runner, int64_t now)
     struct writer_statement message = current_message(runner, now);
     /* If the task is no longer idle, announce that at once, so that the readers wait for it
      * again. */
-    bool wakes = runner->announced.idle && !message.idle;
+    bool wakes =
+        (runner->announced.idle || runner->announced.silent) && !message.idle && !message.silent;
     bool is_due = wakes || !runner->announced.made || (!runner->loop.step_needed && now >= next_ns);
     if (is_new(runner, &message) && is_due && runner->commit == COMMIT_IDLE)
         commit_message(runner, &message, now);

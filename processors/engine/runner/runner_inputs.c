@@ -165,6 +165,10 @@ static void runner_update_input(struct runner *runner, size_t index)
     bool skips = task_loop_update_input(&runner->loop, index, reading);
     if (input->writers) { /* skipped watermark messages need no step */
         runner_wake_stopped_writers(input);
+        runner->loop.inputs[index].ended =
+            input->next_offset >= input->stop_at ||
+            (runner->processor->bounded && runner_writer_has_finished(input));
+        task_loop_await_writers(&runner->loop, index);
         return;
     }
     runner->loop.step_needed |= skips;

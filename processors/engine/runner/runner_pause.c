@@ -8,7 +8,12 @@
  * they are stored, and no processor reads what depends on its own internal topics. So as long as
  * all readers run, the task continues. Each task checks only the partitions that it has written,
  * and adds at most one write batch after the limit.
+ *
+ * The exception is a reader that gets a table through an internal topic: it does wait for writers
+ * (LOOKUPS in task.h). So the tasks that write its inputs never pause.
  */
+#include <string.h>
+
 #include "processors/engine/runner/runner.h"
 
 enum {
@@ -27,11 +32,27 @@ static uint64_t unread_bytes_max(const struct runner *runner, const struct log *
     return share > UNREAD_BYTES_MIN ? share : UNREAD_BYTES_MIN;
 }
 
+/* Return whether a processor may leave the records of a topic unread until its writers advance. */
+static bool may_wait(const struct task_settings *settings, const char *topic)
+{
+    bool reads = false, table = false;
+    for (size_t i = 0; i < settings->input_count; i++) {
+        reads |= strcmp(settings->inputs[i], topic) == 0;
+        table |= settings->internal[i] && settings->processor->inputs[i]->role == MR_IN_TABLE;
+    }
+    return reads && table && settings_aligns_tables(settings);
+}
+
 static bool is_full(const struct runner *runner, const struct log *log)
 {
     uint64_t most = unread_bytes_max(runner, log);
     if (log_bytes_from(log, log->start_offset) <= most) /* usual case: no need to ask the readers */
         return false;
+    list_foreach (node, &runner->owner->processors) {
+        const struct processor *other = list_entry(node, struct processor, link);
+        if (other->has_settings && may_wait(&other->settings, log->topic->name))
+            return false;
+    }
     return log_bytes_from(log, runner_read_by_others(runner, log)) > most;
 }
 

@@ -120,12 +120,13 @@ void runner_wake_stopped_writers(const struct runner_input *input)
     struct writers *writers = input->writers;
     const struct processor *processor = NULL;
     for (size_t i = 0; i < writers->count; i++) {
-        if (!writers->all[i].idle)
+        if (!writers->all[i].idle && !writers->all[i].silent)
             continue;
         processor = processor ? processor : find_writer(input);
         const struct runner *runner =
             processor && i < processor->runner_count ? processor->runners[i] : NULL;
-        writers->all[i].idle = runner && runner_is_restored(runner->state);
+        if (!runner || !runner_is_restored(runner->state))
+            writers->all[i].idle = writers->all[i].silent = false;
     }
 }
 

@@ -468,6 +468,12 @@ enum {
  * and streams are processed in the order of their time, at equal times those of tables first. So a
  * lookup finds the table as it was at the current time, and the same input gives the same results
  * again. For late records use a timed store, which keeps the past for ttl_ms.
+ *
+ * This also holds if the stream or the table is an internal topic (MR_TOPIC_INTERNAL). A change of
+ * the table then waits until the tasks that write the stream have reached its time. A record of the
+ * stream waits until those that write the table have passed its time. Neither waits for a task that
+ * has had no record for idle.ms. If several tasks write the topic, this is exact only for a table
+ * of the kind MR_STORE_TIMED, or of the kind MR_STORE_KV without ttl_ms and MR_IN_CHANGES.
  */
 enum {
     MR_IN_STREAM = 0,
