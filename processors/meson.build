@@ -62,6 +62,11 @@ processors_sources = isolation_sources + files(
   'plugin/settings_keys.c',
   'plugin/targets.c',
   'state/blocks.c',
+  'state/disk/disk_files.c',
+  'state/disk/disk_map.c',
+  'state/disk/disk_state.c',
+  'state/disk/rocksdb_library.c',
+  'state/disk/write_buffer.c',
   'state/home.c',
   'state/tables/due_queue.c',
   'state/tables/key_queue.c',
@@ -121,6 +126,7 @@ processors_sources = isolation_sources + files(
   'task/task.c',
   'task/time.c',
 )
+cc.has_header('rocksdb/c.h', required: true) # the library is loaded when state goes to disk
 zlib_dep = dependency('zlib') # for CRC-32, with which librdkafka chooses partitions
 processors_lib = static_library('processors', processors_sources, include_directories: root_include,
   c_args: coverage_args,

@@ -132,6 +132,7 @@ unit_tests = {
   'processors/sql/session/registered': [processors_dep],
   'processors/sql/time/zone': [processors_dep],
   'processors/state/blocks': [processors_dep],
+  'processors/state/disk/disk_state': [processors_dep],
   'processors/state/partition_clock': [processors_dep],
   'processors/state/store_read': [processors_dep],
   'processors/state/tables/due_queue': [processors_dep],

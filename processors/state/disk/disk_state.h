@@ -1,0 +1,39 @@
+/*
+ * disk_state.h - the files in which a task keeps the state that does not fit into memory: a
+ * directory with one map (disk_map.h) for each store. They are a cache; see README.md.
+ *
+ * A flush:    ops->flush of each store;  disk_state_commit;  ops->evict of each store
+ */
+#ifndef PROCESSORS_STATE_DISK_DISK_STATE_H
+#define PROCESSORS_STATE_DISK_DISK_STATE_H
+
+#include "processors/state/disk/disk_map.h"
+#include "protocol/base/check.h"
+
+struct disk_state;
+
+/* Open the files in the directory `path`, or create the directory and empty files. `memory` is the
+ * size of the cache in bytes. If that fails, the result has an error, and can only be closed. */
+struct disk_state *disk_state_open(const char *path, size_t memory) MUST_CHECK;
+/* Close the files, and drop the writes since the last commit. Accepts NULL. */
+void disk_state_close(struct disk_state *state);
+
+/* Return the map with this number, which is less than UINT16_MAX - 1. It is valid until the files
+ * are closed. */
+struct disk_map *disk_state_map(struct disk_state *state, uint16_t number);
+/* Apply the writes to all maps since the last commit, and store `label` with them. After a crash or
+ * a power cut the files have all of a commit or nothing of it. Returns disk_state_error. */
+int disk_state_commit(struct disk_state *state, struct bytes label) MUST_CHECK;
+/* Return the label of the last commit; its data is NULL if there was none. It is valid until the
+ * next commit. */
+struct bytes disk_state_label(const struct disk_state *state);
+
+/* Return the first failure, or 0: -EBADMSG for damage, -ENOSPC for a full disk, -ENOPKG if the
+ * library is missing, or another -errno. */
+int disk_state_error(const struct disk_state *state);
+/* Describe that failure. */
+const char *disk_state_error_text(const struct disk_state *state);
+/* Return the size of the files in bytes, as of the last commit. */
+uint64_t disk_state_size(const struct disk_state *state);
+
+#endif
