@@ -130,6 +130,7 @@ static void add_successor(struct change *change, const struct processor *old)
     processor->old_text = old->old_text;
     processor->unsaved = true;
     processor_limit_config(processor, old->declaration);
+    processor_keep_settings(processor, old); /* a query is opened from one of them */
     change_add(change, processor, false);
     list_append(&old->owner->processors, &processor->link);
 }
