@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "processors/driver/run.h"
+#include "processors/plugin/module.h"
 #include "processors/plugin/targets.h"
 #include "protocol/base/mem.h"
 
@@ -184,14 +185,24 @@ static void add_metric(
     summary->metrics[i].value += metric->value;
 }
 
-bool driver_summary(const struct driver *driver, size_t index, struct driver_summary *ret)
+static bool is_reader(const struct run_processor *processor)
 {
-    if (index >= driver->processor_count)
-        return false;
-    const struct run_processor *processor = &driver->processors[index];
-    size_t capacity = 0;
-    *ret = (struct driver_summary){ .processor = processor->declaration->name,
-        .dead_topic = processor->targets[processor->target_count - 1]->name };
+    return processor->declaration->flags & MODULE_READER;
+}
+
+/* Return the processor with this index, or NULL. Readers do not count. */
+static const struct run_processor *find_processor(const struct driver *driver, size_t index)
+{
+    for (size_t i = 0; i < driver->processor_count; i++) {
+        if (!is_reader(&driver->processors[i]) && index-- == 0)
+            return &driver->processors[i];
+    }
+    return NULL;
+}
+
+static void add_tasks(
+    const struct run_processor *processor, struct driver_summary *ret, size_t *capacity)
+{
     for (uint32_t i = 0; i < processor->task_count; i++) {
         const struct task_result *result = processor->loops[i].result;
         ret->records += result->progress.counters.records;
@@ -200,7 +211,24 @@ bool driver_summary(const struct driver *driver, size_t index, struct driver_sum
         ret->dropped += result->progress.counters.dropped;
         ret->dead += result->progress.counters.dead;
         for (size_t j = 0; j < result->metric_count; j++)
-            add_metric(ret, &capacity, &result->metrics[j]);
+            add_metric(ret, capacity, &result->metrics[j]);
+    }
+}
+
+bool driver_summary(const struct driver *driver, size_t index, struct driver_summary *ret)
+{
+    const struct run_processor *processor = find_processor(driver, index);
+    size_t capacity = 0;
+    if (!processor)
+        return false;
+    *ret = (struct driver_summary){ .processor = processor->declaration->name,
+        .dead_topic = processor->targets[processor->target_count - 1]->name };
+    add_tasks(processor, ret, &capacity);
+    if (processor > driver->processors && is_reader(processor - 1)) {
+        uint64_t emitted = ret->emitted; /* the records between the two do not count */
+        ret->records = 0;
+        add_tasks(processor - 1, ret, &capacity);
+        ret->emitted = emitted;
     }
     return true;
 }
@@ -222,10 +250,9 @@ static void read_task(struct task *task, uint32_t store,
 const char *driver_read_store(const struct driver *driver, size_t processor, size_t store,
     void (*each)(void *context, const struct state_row *row), void *context)
 {
-    if (processor >= driver->processor_count ||
-        store >= driver->processors[processor].settings->store_count)
+    const struct run_processor *from = find_processor(driver, processor);
+    if (!from || store >= from->settings->store_count)
         return NULL;
-    const struct run_processor *from = &driver->processors[processor];
     for (uint32_t i = 0; i < from->task_count; i++)
         read_task(from->loops[i].task, (uint32_t)store, each, context);
     return settings_store_name(&from->settings->stores[store]);

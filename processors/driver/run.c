@@ -45,7 +45,7 @@ static int count_partitions(struct driver *driver, struct run_processor *process
         if (topic && !topic->partitions)
             topic->partitions = topic->internal ? most : driver->partitions;
     }
-    int32_t tasks = processor->declaration->flags & MR_P_ONE_TASK ? 1 : most;
+    int32_t tasks = module_task_count(processor->declaration, most);
     processor->task_count = (uint32_t)tasks;
     return targets_check_joined(
         settings, partitions, tasks, driver->reason, sizeof(driver->reason));

@@ -170,7 +170,7 @@ void processor_warn(struct processor *processor, const char *kind, const char *f
 void processor_runner_finished(struct processor *processor);
 /* Note that a runner has stopped. The last such call completes processor_stop. */
 void processor_runner_stopped(struct processor *processor);
-/* Return the number of processors, including those that are being loaded. */
+/* Return the number of processors, including those that are being loaded, but no readers. */
 size_t processors_count(const struct processors *processors);
 /* Refuse a request to load processors: call its `done` soon, with this status and message. */
 void processors_refuse_load(struct processors *processors, struct processors_load *load, int status,

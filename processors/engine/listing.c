@@ -4,9 +4,11 @@
 #include <stdint.h>
 #include <string.h>
 
+#include "processors/engine/processor.h"
 #include "processors/engine/rescale/rescale.h"
 #include "processors/engine/runner/runner.h"
 #include "protocol/base/mem.h"
+#include "protocol/base/numbers.h"
 
 struct listing {
     struct processors_info info;
@@ -42,8 +44,6 @@ static void list_warnings(struct listing *listing, const struct warnings *warnin
 /* List the warnings of the processor and of all its tasks. */
 static void list_all_warnings(struct listing *listing, const struct processor *processor)
 {
-    struct processors_info *info = &listing->info;
-    struct out *texts = &listing->warning_texts;
     list_warnings(listing, &processor->warnings, -1);
     for (size_t i = 0; i < processor->runner_count; i++)
         list_warnings(listing, &processor->runners[i]->loop.warnings, (int32_t)i);
@@ -51,6 +51,12 @@ static void list_all_warnings(struct listing *listing, const struct processor *p
         if (processor->workers[i].globals)
             list_warnings(listing, &processor->workers[i].globals->loop.warnings, -1);
     }
+}
+
+static void join_warnings(struct listing *listing)
+{
+    struct processors_info *info = &listing->info;
+    struct out *texts = &listing->warning_texts;
     texts->len = 0;
     for (size_t i = 0; i < info->warning_count; i++)
         out_printf(texts, "%s%s", i ? "; " : "", listing->warnings[i].text);
@@ -238,8 +244,57 @@ static void list_checkpoints(struct listing *listing, const struct processor *pr
         listing->info.lag = -1;
 }
 
+static void list_tasks(struct listing *listing, const struct processor *processor)
+{
+    for (size_t i = 0; i < processor->runner_count; i++) {
+        list_runner(listing, processor->runners[i]);
+        list_metrics(listing, processor->runners[i]);
+    }
+    if (processor->runner_count && processor->rescale && processor->rescale->required)
+        list_waiting(listing, processor);
+    if (processor->runner_count == 0)
+        list_checkpoints(listing, processor);
+    list_all_warnings(listing, processor);
+}
+
+/* Return whether the reader has passed the end of a window whose rows are not committed yet. */
+static bool has_due_window(const struct processor *processor, const struct processor *reader)
+{
+    int64_t time = reader->runner_count ? INT64_MAX : TASK_NO_TIME, due = INT64_MAX;
+    for (size_t i = 0; i < reader->runner_count; i++)
+        time = int64_min(time, reader->runners[i]->committed_watermark);
+    for (size_t i = 0; i < processor->runner_count; i++)
+        due = int64_min(due, processor->runners[i]->committed_due);
+    return due <= time;
+}
+
+/* Add the reader of the listed processor. The records between the two count only in the lag. */
+static void list_reader(
+    struct listing *listing, const struct processor *processor, const struct processor *reader)
+{
+    struct processors_info *info = &listing->info;
+    const struct processors_info own = *info;
+    const char *error = NULL, *state = processor_state_name(reader, &error);
+    bool fails = strcmp(own.state, "FAILED") == 0, runs = strcmp(own.state, "RUNNING") == 0;
+    if (!fails && (strcmp(state, "FAILED") == 0 || (runs && strcmp(state, "FINISHED") != 0)))
+        info->state = state;
+    info->error = error && !fails ? error : own.error;
+    info->inputs = (const char *const *)reader->settings.inputs;
+    info->input_count = reader->has_settings ? reader->settings.input_count : 0;
+    info->deaths += reader->deaths;
+    info->retries += reader->retries;
+    info->records = 0;
+    list_tasks(listing, reader);
+    info->emitted = own.emitted;
+    if (own.lag < 0)
+        info->lag = -1;
+    else if (info->lag == 0) /* with one task, a lag of 0 means that these rows are there */
+        info->lag = has_due_window(processor, reader);
+}
+
 static void list_processor(struct listing *listing, const struct processor *processor)
 {
+    const struct processor *reader = processor_reader(processor);
     const struct task_settings *settings = &processor->settings;
     struct processors_info *info = &listing->info;
     *info = (struct processors_info){
@@ -261,15 +316,10 @@ static void list_processor(struct listing *listing, const struct processor *proc
         info->input_count = settings->input_count;
         info->output_count = settings->output_count;
     }
-    for (size_t i = 0; i < processor->runner_count; i++) {
-        list_runner(listing, processor->runners[i]);
-        list_metrics(listing, processor->runners[i]);
-    }
-    if (processor->runner_count && processor->rescale && processor->rescale->required)
-        list_waiting(listing, processor);
-    if (processor->runner_count == 0)
-        list_checkpoints(listing, processor);
-    list_all_warnings(listing, processor);
+    list_tasks(listing, processor);
+    if (reader)
+        list_reader(listing, processor, reader);
+    join_warnings(listing);
     info->positions = listing->positions;
     info->metrics = listing->metrics;
 }
@@ -281,6 +331,8 @@ void processors_look(struct processors *processors, const char *name,
     list_foreach_safe (node, following, &processors->processors) {
         const struct processor *processor = list_entry(node, struct processor, link);
         if (name && strcmp(processor->name ? processor->name : "", name) != 0)
+            continue;
+        if (processor_is_reader(processor))
             continue;
         list_processor(&listing, processor);
         if (!each(context, &listing.info))

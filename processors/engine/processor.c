@@ -21,6 +21,7 @@
 #include "processors/engine/rescale/rescale.h"
 #include "processors/engine/runner/globals.h"
 #include "processors/engine/runner/runner.h"
+#include "processors/plugin/module.h"
 #include "protocol/base/mem.h"
 
 /* ---- memory ---------------------------------------------------------------------------------- */
@@ -150,6 +151,39 @@ void processor_keep_settings(struct processor *processor, const struct processor
             processor->config[processor->config_count++] =
                 (struct setting){ mem_strdup(setting->key), mem_strdup(setting->value) };
     }
+}
+
+/* ---- readers --------------------------------------------------------------------------------- */
+
+/* Return whether `reader` has the name of the reader of `processor`, and was loaded with it. */
+static bool reads_for(const struct processor *reader, const struct processor *processor)
+{
+    size_t len = processor->name ? strlen(processor->name) : 0;
+    if (!len || !reader->name || strncmp(reader->name, processor->name, len) != 0 ||
+        strcmp(reader->name + len, MODULE_READER_SUFFIX) != 0 || !reader->instance ||
+        !processor->instance || strcmp(reader->instance, processor->instance) != 0)
+        return false;
+    return reader->unsaved == processor->unsaved &&
+           (!reader->declaration || reader->declaration->flags & MODULE_READER);
+}
+
+bool processor_is_reader(const struct processor *processor)
+{
+    list_foreach (node, &processor->owner->processors) {
+        if (reads_for(processor, list_entry(node, struct processor, link)))
+            return true;
+    }
+    return false;
+}
+
+const struct processor *processor_reader(const struct processor *processor)
+{
+    list_foreach (node, &processor->owner->processors) {
+        const struct processor *other = list_entry(node, struct processor, link);
+        if (reads_for(other, processor))
+            return other;
+    }
+    return NULL;
 }
 
 /* ---- creating and running -------------------------------------------------------------------- */

@@ -20,6 +20,10 @@ int processor_refuse(struct processor *processor, const char *format, ...) PRINT
 void processor_limit_config(struct processor *processor, const mr_processor *declaration);
 /* Add the settings of `from` that `processor` does not have. */
 void processor_keep_settings(struct processor *processor, const struct processor *from);
+/* Return whether the processor is the first step of another one: see MODULE_READER. */
+bool processor_is_reader(const struct processor *processor);
+/* Return the reader of a processor, or NULL. */
+const struct processor *processor_reader(const struct processor *processor);
 /* Create the runners and start them. If the broker is stopping, leave the processor FAILED. */
 void processor_start(struct processor *processor);
 
@@ -51,6 +55,11 @@ void instance_save_parts(
 int instance_delete_parts(
     const struct change *change, const char *instance, struct write_batch *writes) MUST_CHECK;
 
+/* ---- processor_plan.c ------------------------------------------------------------------------ */
+
+/* Check that a query that is loaded has the tasks that have written its state, if there is any. */
+int processor_check_plan(struct processor *processor) MUST_CHECK;
+
 /* ---- processor_state.c ----------------------------------------------------------------------- */
 
 /* Return whether storage has a checkpoint under this name. */
@@ -74,8 +83,8 @@ int32_t processor_partitions(const struct processor *processor);
  * of the changelogs. Returns 0 if there is no state, or if it is about to be deleted. */
 int32_t processor_stored_tasks(const struct processor *processor);
 /*
- * Return the number of tasks: 1 with MR_P_ONE_TASK, otherwise the highest number of partitions of
- * an input.
+ * Return the number of tasks: the highest number of partitions of an input, but at most
+ * module_fixed_tasks.
  *
  * If n tasks have written state, and an input then grows to k·n partitions, the number of tasks
  * stays at n. Then task i reads the partitions i, i + n, i + 2n, ... Clients choose the partition

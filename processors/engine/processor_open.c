@@ -169,12 +169,10 @@ static int check_keys(struct processor *processor)
 }
 
 /* Load another processor of the module in the same change. It opens the same private copy, because
- * the file may change in the meantime. */
-static void add_sibling(struct processor *first, const mr_processor *declaration, bool prefixed)
+ * the file may change in the meantime. Frees `name`. */
+static void add_sibling(struct processor *first, const mr_processor *declaration, char *name)
 {
     struct processors *owner = first->owner;
-    char *name = prefixed ? mem_printf("%s-%s", first->instance, declaration->name)
-                          : mem_strdup(declaration->name);
     struct processor *sibling =
         processor_create(owner, name, first->file, first->config, first->config_count);
     mem_free(name);
@@ -196,10 +194,12 @@ static int choose_all(struct processor *processor)
     const mr_module *module = processor->module;
     const mr_processor *const *all = module->processors;
     bool prefixed = processor->name;
-    size_t count = settings_list_count((const void *const *)all);
-    if (processors_count(processor->owner) + count - 1 > PROCESSORS_MAX)
+    size_t count = settings_list_count((const void *const *)all), listed = 0;
+    for (size_t i = 0; i < count; i++)
+        listed += !(all[i]->flags & MODULE_READER);
+    if (processors_count(processor->owner) + listed - 1 > PROCESSORS_MAX)
         return processor_refuse(processor,
-            "with its %zu processors, more than %d processors would be loaded", count,
+            "with its %zu processors, more than %d processors would be loaded", listed,
             PROCESSORS_MAX);
     int r = check_keys(processor);
     if (r)
@@ -210,9 +210,22 @@ static int choose_all(struct processor *processor)
                                : mem_strdup(all[0]->name);
     processor->declared_name = mem_strdup(all[0]->name);
     for (size_t i = 1; i < count; i++)
-        add_sibling(processor, all[i], prefixed);
+        add_sibling(processor, all[i],
+            prefixed ? mem_printf("%s-%s", processor->instance, all[i]->name)
+                     : mem_strdup(all[i]->name));
     processor->declaration = all[0];
     processor_limit_config(processor, all[0]);
+    return 0;
+}
+
+/* Load the reader of a processor with it. */
+static int add_reader(struct processor *processor, const mr_processor *reader)
+{
+    int r = check_keys(processor);
+    if (r)
+        return r;
+    add_sibling(processor, reader, mem_printf("%s" MODULE_READER_SUFFIX, processor->name));
+    processor_limit_config(processor, processor->declaration);
     return 0;
 }
 
@@ -229,7 +242,9 @@ static int processor_choose_declaration(struct processor *processor)
         chosen = module_processor(processor->module, NULL);
     if (!chosen)
         return choose_all(processor);
-    if (!processor->declared_name && internal_topics_used(processor->module, chosen))
+    const mr_processor *reader =
+        processor->declared_name ? NULL : module_reader(processor->module, chosen);
+    if (!processor->declared_name && !reader && internal_topics_used(processor->module, chosen))
         return processor_refuse(processor,
             "processor '%s' passes records to others of its module, so all of them must be loaded: "
             "choose a name that none of them has",
@@ -241,7 +256,7 @@ static int processor_choose_declaration(struct processor *processor)
         processor->name = mem_strdup(chosen->name);
     if (!processor->instance)
         processor->instance = mem_strdup(processor->name);
-    return 0;
+    return reader ? add_reader(processor, reader) : 0;
 }
 
 /* ---- names and settings ---------------------------------------------------------------------- */
@@ -273,7 +288,7 @@ static int processor_check_name(struct processor *processor, const struct proces
 {
     const struct processors_load *load = processor->change->load;
     int r = check_name(processor, processor->instance);
-    if (r == 0)
+    if (r == 0 && !(processor->declaration->flags & MODULE_READER))
         r = check_name(processor, processor->name);
     if (r || processor->registered)
         return r;
@@ -343,7 +358,8 @@ static void processor_end_opening(struct processor *processor, int status)
 {
     struct change *change = processor->change;
     processor->state = PROCESSOR_READY;
-    bool alone = !processor->instance || strcmp(processor->name, processor->instance) == 0;
+    bool alone = !processor->instance || strcmp(processor->name, processor->instance) == 0 ||
+                 processor_is_reader(processor);
     if (status && !change->unload)
         change_fail(change, status, "%s%s%s", alone ? "" : processor->name, alone ? "" : ": ",
             processor->reason);
@@ -393,6 +409,8 @@ static int processor_use_file(struct processor *processor)
         return r;
     processor_name_targets(processor);
     r = processor_check_topics(processor);
+    if (r == 0)
+        r = processor_check_plan(processor);
     if (r == 0)
         r = processor_check_checkpoints(processor);
     return r ? r : start_first_worker(processor);

@@ -130,8 +130,8 @@ static bool are_multiples(const struct processor *processor, int32_t tasks)
 
 int32_t processor_task_count(const struct processor *processor)
 {
-    if (processor->settings.processor->flags & MR_P_ONE_TASK)
-        return 1;
+    if (module_fixed_tasks(processor->settings.processor))
+        return module_task_count(processor->settings.processor, processor_partitions(processor));
     if (processor->rescale)
         return processor->rescale->tasks;
     int32_t most = processor_partitions(processor), stored = processor_stored_tasks(processor);
@@ -141,8 +141,8 @@ int32_t processor_task_count(const struct processor *processor)
 bool processor_task_reads(
     const struct processor *processor, int32_t tasks, int32_t index, const struct log *log)
 {
-    if (processor->settings.processor->flags & MR_P_ONE_TASK)
-        return true;
+    if (module_fixed_tasks(processor->settings.processor))
+        return log->partition % tasks == index;
     if (processor->rescale && processor->rescale->required)
         return log->partition % tasks == index && rescale_find(processor->rescale, log);
     if (log->partition == index)

@@ -8,8 +8,11 @@
 #include <string.h>
 
 #include "processors/engine/runner/runner.h"
+#include "processors/plugin/module.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
+
+enum { QUERY_WORKERS_MAX = 8 };
 
 int processor_start_worker(struct processor *processor, struct processor_worker *worker)
 {
@@ -83,13 +86,17 @@ static int add_worker(struct processor *processor)
     return r;
 }
 
-/* Return the setting `workers`. By default, a bounded run uses all cores. */
+/* Return the setting `workers`. By default, a bounded run uses all cores. So does a query, up to
+ * QUERY_WORKERS_MAX, because each worker takes memory even while it is idle. */
 static size_t wanted_workers(const struct processor *processor, size_t tasks)
 {
     size_t wanted = (size_t)processor->settings.workers;
     cpu_set_t cores;
-    if (wanted == 0 && processor->bounded && sched_getaffinity(0, sizeof(cores), &cores) == 0)
+    if (wanted == 0 && (processor->bounded || module_planned_tasks(processor->declaration)) &&
+        sched_getaffinity(0, sizeof(cores), &cores) == 0) {
         wanted = (size_t)CPU_COUNT(&cores);
+        wanted = processor->bounded || wanted < QUERY_WORKERS_MAX ? wanted : QUERY_WORKERS_MAX;
+    }
     if (wanted > SETTINGS_WORKERS_MAX)
         wanted = SETTINGS_WORKERS_MAX;
     if (wanted > tasks)

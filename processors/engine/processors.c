@@ -174,7 +174,7 @@ size_t processors_count(const struct processors *processors)
 {
     size_t count = 0;
     list_foreach (node, &processors->processors)
-        count++;
+        count += !processor_is_reader(list_entry(node, struct processor, link));
     return count;
 }
 
@@ -357,8 +357,10 @@ int processors_skip(struct processors *processors, const char *name, char *error
             name);
         return -ENOENT;
     }
-    for (size_t i = 0; processor->state == PROCESSOR_RUNNING && i < processor->runner_count; i++)
-        skipped += runner_skip_failed(processor->runners[i]);
+    for (const struct processor *step = processor; step; step = processor_reader(step)) {
+        for (size_t i = 0; step->state == PROCESSOR_RUNNING && i < step->runner_count; i++)
+            skipped += runner_skip_failed(step->runners[i]);
+    }
     if (skipped == 0) {
         (void)snprintf(error, error_size,
             "processor '%s' has not failed at a record, so there is nothing to skip", name);

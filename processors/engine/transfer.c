@@ -98,15 +98,26 @@ static size_t least_tasks(const struct storage *storage, const struct saved_task
     }
     for (size_t i = 0; i < saved->checkpoint.input_count; i++) {
         int32_t partitions = storage_topic(storage, saved->inputs[i])->log_count;
-        if (saved->checkpoint.inputs[i].partition != index)
-            return (size_t)index + 1; /* MR_P_ONE_TASK */
         most = partitions > most ? partitions : most;
     }
     return (size_t)most;
 }
 
-static int export_task(
-    const struct storage *storage, struct bytes value, int index, struct transfer *transfer)
+/* Return the number of tasks if a saved task shows it by reading several partitions of a topic (see
+ * module_fixed_tasks); otherwise 0. */
+static size_t exact_tasks(const struct saved_task *saved, int index)
+{
+    int32_t step = 0;
+    for (size_t i = 0; i < saved->checkpoint.input_count; i++) {
+        int32_t distance = saved->checkpoint.inputs[i].partition - index;
+        step = distance > 0 && (!step || distance < step) ? distance : step;
+    }
+    return step > index && !saved->checkpoint.store_count ? (size_t)step : 0;
+}
+
+/* Export a task. *exact is the number of tasks once it is known, and otherwise 0. */
+static int export_task(const struct storage *storage, struct bytes value, int index,
+    struct transfer *transfer, size_t *exact)
 {
     struct saved_task saved = { 0 };
     if (task_checkpoint_read(value, &saved.checkpoint))
@@ -114,8 +125,9 @@ static int export_task(
     bool named = name_topics(storage, &saved);
     if (named) {
         size_t count = least_tasks(storage, &saved, index);
-        count = count < PROCESSORS_TASKS_MAX ? count : PROCESSORS_TASKS_MAX;
-        transfer->count = count > transfer->count ? count : transfer->count;
+        *exact = *exact ? *exact : exact_tasks(&saved, index);
+        count = *exact > (size_t)index ? *exact : count > transfer->count ? count : transfer->count;
+        transfer->count = count < PROCESSORS_TASKS_MAX ? count : PROCESSORS_TASKS_MAX;
         saved_task_write(&saved, &transfer->tasks[index]);
     }
     saved_task_done(&saved);
@@ -133,11 +145,12 @@ int transfer_export(
         return refuse(transfer, -EBUSY,
             "the state of '%s' is moving to more tasks; load it until that is done", name);
     int r = 0;
+    size_t exact = 0;
     transfer->tasks = mem_zalloc(PROCESSORS_TASKS_MAX, sizeof(*transfer->tasks));
     for (int i = 0; r == 0 && i < PROCESSORS_TASKS_MAX; i++) {
         key = mem_printf("%s/%d", name, i);
         if (store_get(processors->storage, STORE_TASK, bytes_text(key), &value, NULL))
-            r = export_task(processors->storage, value, i, transfer);
+            r = export_task(processors->storage, value, i, transfer, &exact);
         mem_free(key);
     }
     return r;

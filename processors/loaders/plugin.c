@@ -321,6 +321,18 @@ int plugin_open_text(
     return r;
 }
 
+int plugin_read_script(const char *path, char **ret, char *error, size_t error_size)
+{
+    const struct report report = { error, error_size, path, find_loader(path) };
+    struct out content = { 0 }, converted = { 0 };
+    struct bytes text = { NULL, 0 };
+    int r = plugin_read_text(&report, &content, &converted, &text);
+    *ret = r == 0 ? mem_strndup((const char *)bytes_or_empty(text).data, text.len) : NULL;
+    out_done(&content);
+    out_done(&converted);
+    return r;
+}
+
 /* ---- texts of format 7 ----------------------------------------------------------------------- */
 
 bool plugin_upgrade(const char *file, struct setting *settings, size_t setting_count)
@@ -338,13 +350,11 @@ bool plugin_upgrade(const char *file, struct setting *settings, size_t setting_c
 
 int plugin_read_upgraded(const char *path, char **ret, char *error, size_t error_size)
 {
-    const struct report report = { error, error_size, path, find_loader(path) };
-    struct out content = { 0 }, converted = { 0 };
-    struct bytes text = { NULL, 0 };
-    int r = plugin_read_text(&report, &content, &converted, &text);
-    *ret = r == 0 && report.loader->upgrade ? report.loader->upgrade(text) : NULL;
-    out_done(&content);
-    out_done(&converted);
+    const struct loader *loader = find_loader(path);
+    char *text;
+    int r = plugin_read_script(path, &text, error, error_size);
+    *ret = r == 0 && loader->upgrade ? loader->upgrade(bytes_text(text)) : NULL;
+    mem_free(text);
     return r;
 }
 

@@ -47,6 +47,9 @@ const char *plugin_builtin_text(const struct plugin_builtin *builtin);
 /* Open `file`, a built-in module or a script, from this text, as plugin_open_builtin does. */
 int plugin_open_text(struct plugin *plugin, const char *file, const char *text, char *error,
     size_t error_size) MUST_CHECK;
+/* Read the text of a script, for plugin_open_text. The caller frees *ret with mem_free. Returns 0,
+ * or -errno with a message in `error`. */
+int plugin_read_script(const char *path, char **ret, char *error, size_t error_size) MUST_CHECK;
 /* Open a built-in module into a zeroed `plugin`. Returns 0, or -errno with a message in `error`. */
 int plugin_open_builtin(struct plugin *plugin, const struct plugin_builtin *builtin, char *error,
     size_t error_size) MUST_CHECK;

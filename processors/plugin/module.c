@@ -315,12 +315,14 @@ static int module_check_processor(
     struct check_context *check, const mr_processor *processor, size_t index)
 {
     module_set_place(check, "processor %zu", index);
-    int r = module_check_name(check, "name", processor->name, MODULE_NAME_MAX);
+    size_t suffix = processor->flags & MODULE_READER ? strlen(MODULE_READER_SUFFIX) : 0;
+    int r = module_check_name(check, "name", processor->name, MODULE_NAME_MAX + suffix);
     if (r)
         return r;
     module_set_place(check, "processor '%s'", processor->name);
-    if (processor->flags & ~(MR_P_ONE_TASK | MR_P_DEAD | MR_P_DROP | MODULE_DUE_FIRST |
-                               MODULE_IDLE_NONE | MODULE_TIMER_ADDS))
+    if (processor->flags &
+        ~(MR_P_ONE_TASK | MR_P_DEAD | MR_P_DROP | MODULE_DUE_FIRST | MODULE_READER |
+            MODULE_KEEPS_PARTITION | MODULE_TASKS_BITS | MODULE_IDLE_NONE | MODULE_TIMER_ADDS))
         return module_refuse(check, "unknown flags 0x%x", processor->flags & ~MODULE_DUE_FIRST);
     if ((processor->flags & MR_P_DEAD) && (processor->flags & MR_P_DROP))
         return module_refuse(check, "MR_P_DEAD and MR_P_DROP exclude each other");
@@ -403,11 +405,22 @@ int module_check(const mr_module *module, char *error, size_t error_size)
 const mr_processor *module_processor(const mr_module *module, const char *name)
 {
     const mr_processor *const *all = module->processors;
-    if (!name)
+    if (!name) {
+        all += all[0]->flags & MODULE_READER && all[1];
         return all[1] ? NULL : all[0];
+    }
     for (size_t i = 0; all[i]; i++) {
         if (strcmp(all[i]->name, name) == 0)
             return all[i];
+    }
+    return NULL;
+}
+
+const mr_processor *module_reader(const mr_module *module, const mr_processor *processor)
+{
+    for (const mr_processor *const *at = module->processors; *at; at++) {
+        if (at[1] == processor && (*at)->flags & MODULE_READER)
+            return *at;
     }
     return NULL;
 }

@@ -50,10 +50,12 @@ int selection_init(struct selection *selection, const mr_module *module, const c
     const char *const *settings, size_t setting_count, char *error, size_t error_size)
 {
     const mr_processor *named = name ? module_processor(module, name) : NULL;
-    const mr_processor *const one[] = { named ? named : module_processor(module, NULL), NULL };
-    const mr_processor *const *all = one[0] ? one : module->processors;
-    const char *instance = name ? name : module->name ? module->name : "";
-    *selection = (struct selection){ .alone = one[0],
+    const mr_processor *alone = named ? named : module_processor(module, NULL);
+    const mr_processor *reader = alone ? module_reader(module, alone) : NULL;
+    const mr_processor *const chosen[] = { reader, alone, NULL };
+    const mr_processor *const *all = !alone ? module->processors : reader ? chosen : chosen + 1;
+    const char *instance = name ? name : alone ? alone->name : module->name ? module->name : "";
+    *selection = (struct selection){ .alone = reader ? NULL : alone,
         .processors = mem_zalloc(
             settings_list_count((const void *const *)all), sizeof(*selection->processors)) };
     if (split_settings(selection, settings, setting_count, error, error_size))
@@ -63,10 +65,11 @@ int selection_init(struct selection *selection, const mr_module *module, const c
         if (read_settings(selection, all, i, error, error_size))
             return -EINVAL;
         struct selected_processor *processor = &selection->processors[selection->count++];
-        processor->name = !name    ? mem_strdup(declared)
-                          : one[0] ? mem_strdup(name)
-                                   : mem_printf("%s-%s", name, declared);
-        if (!one[0])
+        processor->name = !name              ? mem_strdup(declared)
+                          : all[i] == reader ? mem_printf("%s" MODULE_READER_SUFFIX, name)
+                          : alone            ? mem_strdup(name)
+                                             : mem_printf("%s-%s", name, declared);
+        if (!selection->alone)
             internal_topics_set(&processor->settings, module, instance);
         processor->compression = processor->settings.compression;
         processor->settings.compression = CODEC_NONE;

@@ -20,7 +20,9 @@ char **targets_name(const struct task_settings *settings, const char *processor,
                                ? mem_printf("%s.timers", processor)
                                : mem_printf("%s-%s-changelog", processor, store->name);
     }
-    targets[count++] = mem_printf("%s.dead", processor);
+    size_t len = strlen(processor), suffix = strlen(MODULE_READER_SUFFIX);
+    len -= settings->processor->flags & MODULE_READER && len > suffix ? suffix : 0;
+    targets[count++] = mem_printf("%.*s.dead", (int)len, processor);
     *ret_count = count;
     return targets;
 }

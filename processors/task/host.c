@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "processors/plugin/module.h"
 #include "processors/task/host_state.h"
 #include "processors/task/record_clock.h"
 #include "processors/task/skipped.h"
@@ -105,7 +106,7 @@ static int host_choose_partition(struct task *task, const mr_out *out)
                 task->settings->outputs[out->out], count);
         return out->partition;
     }
-    if (out->key.p)
+    if (out->key.p && !(task->processor->flags & MODULE_KEEPS_PARTITION))
         return murmur2_partition(host_bytes(out->key), count);
     if (task->callback != CALL_BATCH)
         return 0;

@@ -80,7 +80,7 @@ static uint64_t home_of(struct task *task, struct bytes row_key)
 {
     struct bytes key = task->call_key;
     uint64_t home = task->call_home;
-    if (task->processor->flags & MR_P_ONE_TASK)
+    if (module_fixed_tasks(task->processor)) /* its state never moves */
         return HOME_ROW_KEY;
     if (task->callback == CALL_BATCH) {
         key = host_bytes(task->recs[task_current_index(task)].key);

@@ -34,6 +34,7 @@
 
 #include "processors/plugin/input_flags.h"
 #include "processors/state/tables/kv_table.h"
+#include "processors/task/combiner.h"
 #include "processors/task/lookups.h"
 #include "processors/task/proxy.h"
 #include "processors/task/step.h"
@@ -179,6 +180,7 @@ void task_destroy(struct task *task)
         out_done(&task->scans[i].high);
     }
     mem_free(task->changes);
+    combiner_destroy(task->combiner);
     outputs_done(&task->outputs);
     undo_log_done(&task->undo_log);
     compressor_done(&task->compressor);
@@ -468,8 +470,10 @@ static enum step_result seal_write_batch(struct task *task)
     enum step_result result = task_append_changelogs(task);
     if (result != STEP_OK)
         return result;
-    int error = outputs_seal(&task->outputs, &task->compressor, &task->result.sealed,
-        &task->result.batches, &task->result.batch_count, &task->result.batch_capacity);
+    int error = combiner_flush(task);
+    if (!error)
+        error = outputs_seal(&task->outputs, &task->compressor, &task->result.sealed,
+            &task->result.batches, &task->result.batch_count, &task->result.batch_capacity);
     if (error)
         return task_fail(task, "can't build an output record batch: %s", c_strerror(-error));
     for (size_t i = 0; i < task->result.batch_count; i++) {

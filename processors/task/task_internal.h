@@ -120,6 +120,7 @@ struct task {
     struct task_counters counters, rollback_counters;
     struct undo_log undo_log;
     struct outputs outputs;
+    struct combiner *combiner; /* see combiner.h; or NULL */
     struct compressor compressor;
     bool created;            /* the plugin's `create` was called */
     bool write_batch_sealed; /* the next step must first finish the sealed write batch */

@@ -4,6 +4,7 @@
 #include "processors/engine/processor.h"
 #include "processors/engine/rescale/repartition.h"
 #include "processors/engine/runner/runner.h"
+#include "processors/plugin/module.h"
 #include "protocol/base/mem.h"
 
 /* ---- where the tasks stop -------------------------------------------------------------------- */
@@ -67,8 +68,7 @@ static void remove_marks(struct rescale *rescale)
 /* Return whether the state of a processor is spread over tasks by key. */
 static bool is_spread(const struct processor *processor)
 {
-    return processor->settings.store_count &&
-           !(processor->settings.processor->flags & MR_P_ONE_TASK);
+    return processor->settings.store_count && !module_fixed_tasks(processor->settings.processor);
 }
 
 const struct topic *rescale_topic(const struct processor *processor, size_t input)

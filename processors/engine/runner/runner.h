@@ -97,6 +97,7 @@ struct runner {
      * and after the last durable write batch (committed_...). */
     struct task_counters submitted_counters, committed_counters;
     int64_t submitted_watermark, committed_watermark;
+    int64_t submitted_due, committed_due;               /* the same for task_result.next_due */
     struct processors_metric metrics[TASK_METRICS_MAX]; /* the task owns the names */
     size_t metric_count;
 };

@@ -18,6 +18,7 @@ static void runner_write_batch_done(struct write_batch *writes)
     runner->last_commit_ms = clock_wall_ms(runner->owner->platform->clock);
     runner->committed_counters = runner->submitted_counters;
     runner->committed_watermark = runner->submitted_watermark;
+    runner->committed_due = runner->submitted_due;
     for (size_t i = 0; i < runner->input_count; i++)
         runner->inputs[i].committed = runner->inputs[i].submitted;
     conversions_committed(runner);
@@ -100,6 +101,7 @@ static void runner_commit_accepted(struct runner *runner)
     runner->announced = runner->announcing;
     runner->submitted_counters = result->progress.counters;
     runner->submitted_watermark = result->progress.watermark;
+    runner->submitted_due = result->next_due;
     for (size_t i = 0; i < runner->input_count; i++)
         runner->inputs[i].submitted = result->progress.inputs[i].position;
     runner_forget_skips(runner);

@@ -138,6 +138,7 @@ void runner_open_task(struct runner *runner)
     conversions_begin(runner);
     runner->committed_counters = runner->loop.result->progress.counters;
     runner->committed_watermark = runner->loop.result->progress.watermark;
+    runner->submitted_due = runner->committed_due = INT64_MAX;
     task_checkpoint_done(&checkpoint);
 }
 

@@ -139,12 +139,12 @@ static void wait_until_visible(struct run *run)
 
 static void print_result(const struct run *run)
 {
-    const char *name =
-        run->settings->name ? run->settings->name : run->plugin.module->processors[0]->name;
+    const char *name = run->settings->name;
     struct driver_summary one, all = { 0 };
     struct out notes = { 0 };
 
     for (size_t i = 0; driver_summary(run->driver, i, &one); i++) {
+        name = name ? name : one.processor;
         all.records += one.records;
         all.emitted += one.emitted;
         all.dead += one.dead;
