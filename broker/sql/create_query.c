@@ -1,10 +1,8 @@
 /* create_query.c - executes CREATE ... AS SELECT and INSERT INTO ... SELECT. See service.h. */
 #include <stdio.h>
-#include <xxhash.h>
 
 #include "broker/sql/job.h"
 #include "broker/sql/operation.h"
-#include "processors/plugin/module.h"
 #include "processors/sql/catalog/declaration.h"
 #include "processors/sql/session/replace.h"
 #include "protocol/base/mem.h"
@@ -46,18 +44,6 @@ static void topic_ready(struct operation *operation)
     operation_store_entry(operation, query_stored);
 }
 
-/* Return the name of the processor: that of the stream or table, if a processor can have it. */
-static char *processor_name(
-    const struct operation *operation, const struct sql_statement *statement)
-{
-    if (statement->kind == STATEMENT_INSERT)
-        return sql_insert_name(bytes_text(operation->entry.query));
-    if (module_name_valid(operation->entry.name, MODULE_NAME_MAX))
-        return mem_strdup(operation->entry.name);
-    return mem_printf("sql-%016llx",
-        (unsigned long long)XXH3_64bits(operation->entry.name, strlen(operation->entry.name)));
-}
-
 /* Create the topic that the query writes, if it is missing, and start the query. */
 static void start(struct operation *operation, const struct sql_statement *statement)
 {
@@ -96,7 +82,8 @@ void sql_create_query(struct sql_service *service, struct sql_call *call)
     struct sql_entry old;
     struct operation *operation = operation_begin(service, call);
     operation->entry.query = mem_strndup((const char *)reply->query.data, reply->query.len);
-    operation->entry.processor = processor_name(operation, statement);
+    operation->partitions = reply->partitions;
+    operation->entry.processor = sql_processor_name(statement, bytes_text(operation->entry.query));
     operation->entry.declaration =
         mem_strndup((const char *)reply->declaration.data, reply->declaration.len);
     if (statement->kind == STATEMENT_INSERT) { /* an INSERT query gets its own catalog entry */

@@ -4,6 +4,7 @@
 
 #include "broker/sql/lists.h"
 #include "processors/engine/listing.h"
+#include "processors/sql/language/dialect.h"
 #include "processors/sql/language/words.h"
 #include "protocol/base/mem.h"
 #include "protocol/formats/json/json.h"
@@ -21,7 +22,9 @@ static void put_text(struct out *out, const char *name, const char *text)
 
 static void put_statement(struct out *out, const char *name, const char *text)
 {
-    char *shown = url_passwords_hide(mem_strdup(text));
+    struct bytes own = bytes_text(text);
+    (void)sql_tasks_hint_take(&own);
+    char *shown = url_passwords_hide(mem_strndup((const char *)own.data, own.len));
     put_text(out, name, shown);
     mem_free(shown);
 }

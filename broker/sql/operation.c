@@ -215,9 +215,10 @@ void operation_create_topic(struct operation *operation, const struct sql_statem
         (void)snprintf(kept, sizeof(kept), "%lld", (long long)ms);
     else
         (void)snprintf(kept, sizeof(kept), "%s", inherited ? inherited : "");
+    int32_t partitions = statement ? partitions_of(statement) : 1;
     struct topic_change change = { .broker = broker,
         .name = operation->topic,
-        .partitions = statement ? partitions_of(statement) : 1, /* 0: the broker's default */
+        .partitions = partitions ? partitions : operation->partitions,
         .entries = table ? entries : entries + 1,
         .entry_count = (size_t)table + (*kept != '\0'),
         .done = topic_changed,

@@ -17,6 +17,7 @@ struct operation {
     char *topic;
     struct follow *follow; /* of SELECT ... EMIT CHANGES: see follow.h */
     bool replace, delete_topic;
+    int32_t partitions; /* of a new topic whose statement gives none; 0: the broker's default */
     /* the texts of the catalog entry before this statement; NULL: none */
     char *old_declaration, *old_query;
     /* the step after the current one; NULL: no step has begun */

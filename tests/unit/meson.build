@@ -304,13 +304,14 @@ foreach name, suite : {'library_host': 'unit', 'library_many': 'threads', 'libra
   test(name, program, suite: suite, timeout: 120)
 endforeach
 
-# Continuous queries, compared with SELECT; `build/tests/unit/test_live_fuzz FIRST-SEED COUNT [crashes]`.
+# Continuous queries, compared with SELECT; `build/tests/unit/test_live_fuzz FIRST-SEED COUNT [crashes | tasks]`.
 test_live_fuzz = executable('test_live_fuzz', 'processors/sql/live/test_live_fuzz.c',
   'processors/sql/live/live_cases.c', 'processors/sql/live/nested_cases.c',
   'processors/sql/live/live_engine.c', 'processors/sql/sql_test.c',
   dependencies: engine_dep, include_directories: root_include, build_by_default: false)
 test('live_fuzz', test_live_fuzz, suite: 'unit', timeout: 120)
 test('live_crashes', test_live_fuzz, suite: 'unit', args: ['1', '60', 'crashes'], timeout: 120)
+test('live_tasks', test_live_fuzz, suite: 'unit', args: ['1', '40', 'tasks'], timeout: 120)
 # Random SELECT statements by both engines, and damaged statements; for example
 # `build/tests/unit/test_select_fuzz FIRST-SEED COUNT QUERIES`.
 foreach name, arguments : {'select_fuzz': ['1', '20', '20'], 'select_mutants': ['1', '4', '300']}

@@ -70,6 +70,7 @@ client_tests = {
   'processors/sql_plans': 600,
   'processors/sql_registry': 300,
   'processors/sql_stages': 300,
+  'processors/sql_tasks': 300,
   'processors/sql_tpch': 900,
   'processors/sql_views': 300,
   'processors/sql_workers': 300,

@@ -32,7 +32,7 @@ ORDER = {
     "processors/isolation": [". statements"],
     "processors/sql/language": [". parse bind"],
     "processors/sql/adhoc": [". operators"],
-    "processors/sql/live": [". stages"],
+    "processors/sql/live": [". stages parallel"],
     "processors/engine": [". runner rescale"],
     "broker": ["include", "config", "request", "persistence", "authentication", "authorization", "quotas",
                "transactions", "groups", "records", "shares", "internal_topics", "topics", "sql", "tls", "network",

@@ -62,7 +62,8 @@ static int check_selection(const struct job *job, char error[JOB_ERROR_SIZE])
     }
     for (size_t i = 0; i < selection->count; i++) {
         const struct selected_processor *one = &selection->processors[i];
-        if (!module_name_valid(one->name, MODULE_NAME_MAX))
+        if (!(one->settings.processor->flags & MODULE_READER) &&
+            !module_name_valid(one->name, MODULE_NAME_MAX))
             return refuse(error,
                 "'%.100s' is not a valid name: expected 1 to %d characters of a-z A-Z 0-9 . _ -",
                 one->name, MODULE_NAME_MAX);
@@ -81,11 +82,21 @@ int job_load(struct plugin *plugin, const struct settings *command)
     return EXIT_FAILED;
 }
 
-int job_open(struct job *job, const struct job_options *options)
+static int load_script(struct plugin *plugin, const struct settings *command, const char *script)
+{
+    char error[JOB_ERROR_SIZE];
+    if (plugin_open_text(plugin, command->arguments.items[0], script, error, sizeof(error)) == 0)
+        return EXIT_DONE;
+    command_error(command, "%s", error);
+    return EXIT_FAILED;
+}
+
+int job_open(struct job *job, const struct job_options *options, const char *script)
 {
     char error[JOB_ERROR_SIZE];
     *job = (struct job){ .options = options };
-    int code = job_load(&job->plugin, &options->common.settings);
+    int code = script ? load_script(&job->plugin, &options->common.settings, script)
+                      : job_load(&job->plugin, &options->common.settings);
     if (code)
         return code;
     if (selection_init(&job->selection, job->plugin.module, options->name, options->configs.items,
@@ -118,4 +129,14 @@ void job_done(struct job *job)
     mem_free(job->processors);
     selection_done(&job->selection);
     plugin_close(&job->plugin);
+}
+
+bool job_writes(const struct job *job, const char *topic)
+{
+    bool found = false;
+    for (size_t i = 0; i < job->processor_count; i++) {
+        for (size_t j = 0; j < job->processors[i].settings.output_count; j++)
+            found |= strcmp(job->processors[i].targets[j], topic) == 0;
+    }
+    return found;
 }

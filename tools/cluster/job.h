@@ -51,9 +51,12 @@ struct job {
 
 /* Load the plugin file that the command line names. Returns an exit code. */
 int job_load(struct plugin *plugin, const struct settings *command) MUST_CHECK;
-/* Load the plugin, and read the settings. Returns an exit code. Call job_done in any case. */
-int job_open(struct job *job, const struct job_options *options) MUST_CHECK;
+/* Load the plugin, and read the settings. A `script` that is not NULL replaces the content of the
+ * file. Returns an exit code. Call job_done in any case. */
+int job_open(struct job *job, const struct job_options *options, const char *script) MUST_CHECK;
 void job_done(struct job *job);
+/* Return whether a topic is an output of a processor. */
+bool job_writes(const struct job *job, const char *topic);
 
 /* Return the name of the topic with the index `target` among those that the processor writes. The
  * index `target_count` stands for NAME.checkpoints. */
@@ -94,11 +97,23 @@ rd_kafka_resp_err_t client_partitions(
 rd_kafka_resp_err_t client_trim(
     rd_kafka_t *rk, const rd_kafka_topic_partition_list_t *before) MUST_CHECK;
 
+/* ---- plan.c ---------------------------------------------------------------------------------- */
+
+/* If the job is a script, choose the tasks of its queries, and open the job again with them.
+ * Returns an exit code. */
+int job_plan(struct job *job) MUST_CHECK;
+
 /* ---- layout.c -------------------------------------------------------------------------------- */
 
 /* Create the topics that are missing, and set the layout of each processor. Returns an exit
  * code. */
 int layout_create(struct job *job, struct session *session) MUST_CHECK;
+/* Create a topic NAME.checkpoints for `tasks` tasks, unless it exists. *ret is the number that it
+ * has. Returns an exit code. */
+int layout_fix_tasks(
+    struct session *session, const char *name, int32_t tasks, int32_t *ret) MUST_CHECK;
+/* Return whether records were written to a topic. */
+bool layout_has_records(struct session *session, const char *name);
 /* Read the current layout of a processor from the cluster; layout_create must have run. Returns 0,
  * or -EAGAIN if the cluster does not answer. Returns -ENOENT (a topic is missing) or -EINVAL (the
  * state does not fit the partitions) with a message in `error`. Call layout_done only after

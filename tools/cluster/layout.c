@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "processors/plugin/module.h"
 #include "processors/plugin/targets.h"
 #include "protocol/base/mem.h"
 #include "tools/cluster/job.h"
@@ -68,6 +69,23 @@ static int open_topic(struct session *session, const char *name, int32_t partiti
         RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART)
         code = create_topic(session, name, partitions, configs);
     return code ? code : session_partitions(session, name, true, ret);
+}
+
+int layout_fix_tasks(struct session *session, const char *name, int32_t tasks, int32_t *ret)
+{
+    return open_topic(session, name, tasks, checkpoints, ret);
+}
+
+bool layout_has_records(struct session *session, const char *name)
+{
+    int32_t count = 0;
+    int64_t start = 0, end = 0;
+    int timeout_ms = session_timeout_ms(session);
+    if (client_partitions(session->rk, name, timeout_ms, &count))
+        return false;
+    for (int32_t p = 0; end <= 0 && p < count; p++)
+        (void)rd_kafka_query_watermark_offsets(session->rk, name, p, &start, &end, timeout_ms);
+    return end > 0;
 }
 
 /* Create a topic that the processor writes, if it is missing, and read its max.message.bytes. */
@@ -132,6 +150,16 @@ static int layout_check(
             (void)snprintf(error, JOB_ERROR_SIZE, "%s has %d partitions, but there are %d tasks",
                 processor->targets[i], layout->targets[i].partitions, tasks);
     }
+    int32_t planned = module_planned_tasks(settings->processor);
+    if (planned && planned != tasks)
+        (void)snprintf(error, JOB_ERROR_SIZE,
+            "its state is that of %d tasks, but this query runs in %d", tasks, planned);
+    if (planned && processor->layout.targets[0].partitions % planned &&
+        settings->processor->flags & MODULE_KEEPS_PARTITION &&
+        processor->layout.targets[0].partitions < layout->inputs[0])
+        (void)snprintf(error, JOB_ERROR_SIZE,
+            "its %d tasks would mix their records in the %d partitions of %s", planned,
+            processor->layout.targets[0].partitions, processor->targets[0]);
     if (tasks > JOB_TASKS_MAX)
         (void)snprintf(error, JOB_ERROR_SIZE, "it would have %d tasks; at most %d are allowed",
             tasks, JOB_TASKS_MAX);
@@ -163,16 +191,6 @@ static int open_outputs(
     return code;
 }
 
-static bool is_written(const struct job *job, const char *topic)
-{
-    bool found = false;
-    for (size_t i = 0; i < job->processor_count; i++) {
-        for (size_t j = 0; j < job->processors[i].settings.output_count; j++)
-            found |= strcmp(job->processors[i].targets[j], topic) == 0;
-    }
-    return found;
-}
-
 /* Complete the layout of a processor whose inputs exist. */
 static int open_processor(struct session *session, struct job_processor *processor)
 {
@@ -183,17 +201,16 @@ static int open_processor(struct session *session, struct job_processor *process
     for (size_t i = 0; !code && i < settings->input_count; i++) {
         const char *topic = settings->inputs[i];
         code = session_partitions(
-            session, topic, is_written(processor->job, topic), &layout->inputs[i]);
+            session, topic, job_writes(processor->job, topic), &layout->inputs[i]);
         most = !is_global(settings, i) && layout->inputs[i] > most ? layout->inputs[i] : most;
     }
     if (!code && client_partitions(session->rk, processor->checkpoints, session_timeout_ms(session),
                      &layout->tasks))
-        layout->tasks = settings->processor->flags & MR_P_ONE_TASK ? 1 : most;
+        layout->tasks = module_task_count(settings->processor, most);
     if (!code) /* check before the new topic fixes the number of tasks */
         code = check_at_start(processor);
     if (!code)
-        code =
-            open_topic(session, processor->checkpoints, layout->tasks, checkpoints, &layout->tasks);
+        code = layout_fix_tasks(session, processor->checkpoints, layout->tasks, &layout->tasks);
     for (size_t i = settings->output_count; !code && i < processor->target_count; i++) {
         bool dead = i + 1 == processor->target_count;
         code = open_target(session, processor, i, dead ? CLUSTER_DEFAULT : layout->tasks,

@@ -57,11 +57,13 @@ static int start(struct service *service, const struct job_options *options)
     struct job *job = &service->job;
     int code = clients_check(&options->common);
     if (!code)
-        code = job_open(job, options);
+        code = job_open(job, options, NULL);
     if (!code && options->state_dir)
         code = lock_state(service, options);
     if (!code && options->metrics)
         code = job_metrics_listen(&service->metrics, options);
+    if (!code)
+        code = job_plan(job);
     service->members = mem_zalloc(job->processor_count, sizeof(*service->members));
     for (size_t i = 0; !code && i < job->processor_count; i++, service->member_count++)
         code = member_open(&service->members[i], &job->processors[i], &service->lock);

@@ -5,6 +5,8 @@
  * reads the tasks again. If the tasks have not changed, they match the copied topics. All
  * processors move together, because one of them may write the input of another.
  */
+#include "processors/plugin/module.h"
+#include "processors/sql/live/parallel/tasks.h"
 #include "protocol/base/mem.h"
 #include "tools/mirror/mirror.h"
 
@@ -44,6 +46,20 @@ static bool is_internal(struct bytes topic)
     size_t len = sizeof(suffix) - 1;
 
     return topic.len > len && bytes_equal_text(bytes_of(bytes_end(topic) - len, len), suffix);
+}
+
+/* Return whether a job is a query that gets its rows from a reader: see MODULE_READER. */
+static bool has_reader(const struct mirror_job *job)
+{
+    char *topic = mem_printf("%s-" SQL_GROUPS_TOPIC "-repartition", job->name);
+    bool found = false;
+
+    for (size_t i = 0; i < job->tasks.count; i++) {
+        const struct saved_task *saved = &job->tasks.saved[i];
+        found |= saved->checkpoint.input_count && bytes_equal_text(saved->inputs[0], topic);
+    }
+    mem_free(topic);
+    return found;
 }
 
 static int add_topics(struct mirror *mirror, const struct mirror_job *job)
@@ -86,8 +102,13 @@ int jobs_open(struct mirror *mirror)
     for (size_t i = 0; !code && i < mirror->job_count; i++) {
         struct mirror_job *job = &mirror->jobs[i];
         code = job_tasks_read(mirror, &mirror->source, job->name, false, &job->tasks);
+        if (!code && has_reader(job)) {
+            char *reader = mem_printf("%s" MODULE_READER_SUFFIX, job->name);
+            add_job(mirror, reader);
+            mem_free(reader);
+        }
         if (!code)
-            code = add_topics(mirror, job);
+            code = add_topics(mirror, &mirror->jobs[i]);
     }
     return code;
 }

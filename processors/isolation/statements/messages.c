@@ -44,6 +44,7 @@ void reply_write(const struct sql_reply *reply, struct out *out)
     out_u32(out, reply->error.end);
     out_sized_text(out, reply->error.text);
     out_u64(out, (uint64_t)reply->limit);
+    out_u32(out, (uint32_t)reply->partitions);
     out_u64(out, reply->row_count);
     out_u64(out, reply->records);
     out_u64(out, reply->skipped);
@@ -69,6 +70,7 @@ int reply_read(struct bytes bytes, struct sql_reply *ret)
         return -EBADMSG;
     memcpy(ret->error.text, error.data, error.len);
     ret->limit = cursor_i64(&from);
+    ret->partitions = cursor_i32(&from);
     ret->row_count = cursor_u64(&from);
     ret->records = cursor_u64(&from);
     ret->skipped = cursor_u64(&from);

@@ -27,3 +27,27 @@ char *sql_in_dialect_7(struct bytes script)
     out_done(&out);
     return result;
 }
+
+#define TASKS_BEGIN "/*+ tasks "
+#define TASKS_END   " */ "
+
+void sql_tasks_hint_write(struct out *out, int32_t tasks)
+{
+    out_printf(out, TASKS_BEGIN "%d" TASKS_END, (int)tasks);
+}
+
+int32_t sql_tasks_hint_take(struct bytes *statement)
+{
+    struct bytes text = text_trim(*statement);
+    size_t at = strlen(TASKS_BEGIN);
+    int32_t tasks = 0;
+    if (!bytes_begin_with(text, bytes_text(TASKS_BEGIN)))
+        return 0;
+    for (; at < text.len && text.data[at] >= '0' && text.data[at] <= '9' && tasks < 100000; at++)
+        tasks = 10 * tasks + text.data[at] - '0';
+    if (!bytes_begin_with(bytes_of(text.data + at, text.len - at), bytes_text(TASKS_END)))
+        return 0;
+    const uint8_t *rest = text.data + at + strlen(TASKS_END);
+    *statement = bytes_of(rest, (size_t)(bytes_end(*statement) - rest));
+    return tasks;
+}

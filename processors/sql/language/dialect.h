@@ -1,4 +1,5 @@
-/* dialect.h - marks the statements that were stored in format 7 or earlier: see SQL_DIALECT_7. */
+/* dialect.h - the hints that keep the meaning and the plan of a stored statement: SQL_DIALECT_7 for
+ * those of format 7 or earlier, and the number of a query's tasks. */
 #ifndef SQL_DIALECT_H
 #define SQL_DIALECT_H
 
@@ -8,5 +9,12 @@
 bool sql_is_dialect_7(struct bytes statement);
 /* Return a script with the hint before each statement that lacks it. Free it with mem_free. */
 char *sql_in_dialect_7(struct bytes script);
+
+/* Append the hint that the next statement runs in this number of tasks. To the parser, it is a
+ * comment. */
+void sql_tasks_hint_write(struct out *out, int32_t tasks);
+/* Return the number in the hint that a statement begins with, and remove the hint. Returns 0 if
+ * there is none. */
+int32_t sql_tasks_hint_take(struct bytes *statement);
 
 #endif

@@ -80,6 +80,7 @@ static const struct {
     { "start", NULL, "earliest, latest", 0, false, HAS_QUERY },
     { "idle", NULL, NULL, 't', false, HAS_QUERY },
     { "memory", NULL, NULL, 0, false, HAS_QUERY },
+    { "tasks", NULL, NULL, 'i', false, HAS_QUERY },
 };
 
 /* Return the index of the property with this name, or the number of properties. */

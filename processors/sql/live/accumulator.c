@@ -16,6 +16,14 @@ void live_acc_begin(struct live_task *task)
     le_put32(out_add(&task->accumulator, 4), 0);
 }
 
+void live_acc_of_count(struct live_task *task, int64_t rows)
+{
+    const struct sql_cell cell = { .count = rows };
+    live_acc_begin(task);
+    le_put32(task->accumulator.data, 1);
+    out_bytes(&task->accumulator, &cell, sizeof(cell));
+}
+
 /* Return the first `count` aggregates. */
 static struct sql_aggregates first_aggregates(const struct sql_aggregates *all, size_t count)
 {
@@ -132,12 +140,8 @@ int live_migrate(mr_task *t, uint16_t store, const mr_store_decl *old, mr_rows *
         int verdict = live_check_state(task, false);
         if (verdict != MR_OK)
             return verdict;
-        const struct sql_cell cell = { .count = row->num }; /* of COUNT(*), the only aggregate */
-        struct out *accumulator = &task->accumulator;
-        live_acc_begin(task);
-        le_put32(accumulator->data, 1);
-        out_bytes(accumulator, &cell, sizeof(cell));
-        (void)mr_win_merge(t, store, row->key, live_buf(accumulator));
+        live_acc_of_count(task, row->num);
+        (void)mr_win_merge(t, store, row->key, live_buf(&task->accumulator));
     }
     return MR_OK;
 }

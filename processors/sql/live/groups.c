@@ -8,7 +8,7 @@
  */
 #include <xxhash.h>
 
-#include "processors/sql/live/task.h"
+#include "processors/sql/live/parallel/exchange.h"
 #include "processors/sql/rows/writer.h"
 
 /* ---- adding ---------------------------------------------------------------------------------- */
@@ -47,7 +47,7 @@ int live_group_add(struct live_task *task)
         keys[i] = sql_run(plan->query->groups[plan->key_groups[i]], &task->frame);
     task->key.len = 0;
     sql_write_sortable(&task->key, keys, count);
-    if (!plan->counts_rows && plan->window) {
+    if (!plan->counts_rows && (plan->window || query->sends)) {
         live_acc_begin(task);
         sql_accumulate(&plan->aggregates, &task->frame, task->record, &task->accumulator);
     } else if (!plan->counts_rows) {
@@ -55,6 +55,10 @@ int live_group_add(struct live_task *task)
     }
     if (task->frame.failed)
         return live_misfit(task, task->frame.error);
+    if (query->sends) {
+        live_send_group(task, keys);
+        return MR_OK;
+    }
     if (plan->counts_rows) {
         (void)mr_win_add(
             t, (uint16_t)query->group_store, live_buf(&task->key), task->removes ? -1 : 1);

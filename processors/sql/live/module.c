@@ -9,6 +9,7 @@
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/words.h"
 #include "processors/sql/live/layout.h"
+#include "processors/sql/live/parallel/processors.h"
 #include "processors/sql/live/properties.h"
 #include "processors/sql/live/query.h"
 #include "processors/sql/live/rebuild.h"
@@ -25,7 +26,8 @@ enum {
 struct sql_module {
     struct sql_script script;
     mr_module module;
-    const mr_processor *processors[QUERIES_MAX + 1];
+    const mr_processor *processors[2 * QUERIES_MAX + 1];
+    size_t processor_count;
 };
 
 /* The declaration of one processor, while it is made. */
@@ -277,7 +279,7 @@ static const char *name_of(struct sql_script *script, size_t index)
 }
 
 /* Declare the processor of a query. Returns NULL after an error. */
-static const mr_processor *make_processor(
+static mr_processor *make_processor(
     struct sql_script *script, size_t index, struct sql_error *error)
 {
     const struct sql_statement *statement = script->queries[index];
@@ -329,6 +331,15 @@ static const mr_processor *make_processor(
     return processor;
 }
 
+/* Add the processor of a query to the module, and its reader if it gets one. */
+static void add_processors(struct sql_module *module, size_t index, mr_processor *processor)
+{
+    const mr_processor *reader = live_divide(&module->script, index, processor);
+    if (reader)
+        module->processors[module->processor_count++] = reader;
+    module->processors[module->processor_count++] = processor;
+}
+
 /* Read the script, and declare its processors. */
 static int make_module(struct sql_module *module, struct bytes text, struct sql_error *error)
 {
@@ -337,7 +348,9 @@ static int make_module(struct sql_module *module, struct bytes text, struct sql_
         sql_fail(
             error, 0, 0, "the script must have 1 to %d queries: CREATE ... AS SELECT", QUERIES_MAX);
     for (size_t i = 0; i < module->script.query_count && !*error->text; i++) {
-        module->processors[i] = make_processor(&module->script, i, error);
+        mr_processor *processor = make_processor(&module->script, i, error);
+        if (!*error->text)
+            add_processors(module, i, processor);
         if (*error->text) { /* its position is relative to the query */
             error->at += module->script.places[i];
             error->end += module->script.places[i];
@@ -361,7 +374,7 @@ int sql_module_check(struct bytes text, struct out *declaration, struct sql_erro
 
 static const struct live_query *last_query(const struct sql_module *module)
 {
-    return module->processors[module->script.query_count - 1]->data;
+    return module->processors[module->processor_count - 1]->data;
 }
 
 /* Return whether a query can take the place of another one. If not, *ret_part names the change. */
@@ -370,7 +383,8 @@ static bool continues(
 {
     if (!live_shape_continues(after->shape, before->shape, ret_part))
         return false;
-    const char *change = live_layout_change(before, after);
+    const char *change =
+        before->tasks != after->tasks ? "the number of tasks" : live_layout_change(before, after);
     if (change)
         *ret_part = bytes_text(change);
     return !change;
@@ -403,6 +417,25 @@ int sql_module_check_change(
     }
     for (size_t i = 0; i < ARRAY_COUNT(modules); i++)
         sql_module_close(modules[i]);
+    return r;
+}
+
+int sql_module_each(struct bytes text,
+    void (*each)(void *context, const struct sql_declared *query), void *context,
+    struct sql_error *error)
+{
+    struct sql_module *module = mem_zalloc(1, sizeof(*module));
+    int r = make_module(module, text, error);
+    for (size_t i = 0, index = 0; r == 0 && i < module->processor_count; i++) {
+        const mr_processor *processor = module->processors[i];
+        if (processor->flags & MODULE_READER)
+            continue;
+        const struct sql_declared query = { processor->data, processor->name,
+            module->script.places[index], module->script.query_count };
+        each(context, &query);
+        index++;
+    }
+    sql_module_close(module);
     return r;
 }
 

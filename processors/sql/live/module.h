@@ -5,6 +5,8 @@
 #ifndef SQL_MODULE_H
 #define SQL_MODULE_H
 
+#include <stdbool.h>
+
 #include "processors/include/millrace/processor.h"
 #include "protocol/base/bytes.h"
 #include "protocol/base/check.h"
@@ -38,6 +40,19 @@ int sql_module_check(
  */
 int sql_module_check_change(struct bytes before, struct bytes text, struct out *refusal,
     struct sql_error *error) MUST_CHECK;
+
+/* A query of a script. */
+struct sql_declared {
+    const struct live_query *query;
+    const char *name; /* of its processor */
+    size_t place;     /* where its text begins, and its hint belongs */
+    size_t count;     /* of the queries in the script */
+};
+/* Check a script as sql_module_check does, and call `each` for its queries. */
+int sql_module_each(struct bytes text,
+    void (*each)(void *context, const struct sql_declared *query), void *context,
+    struct sql_error *error) MUST_CHECK;
+
 /* Free the module, which may be NULL. */
 void sql_module_close(struct sql_module *module);
 

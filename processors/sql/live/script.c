@@ -3,10 +3,12 @@
 
 #include <errno.h>
 
+#include "processors/sql/language/dialect.h"
 #include "processors/sql/language/names.h"
 #include "processors/sql/language/parse.h"
 #include "processors/sql/language/words.h"
 #include "processors/sql/live/flatten.h"
+#include "processors/sql/live/parallel/tasks.h"
 #include "processors/sql/live/query.h"
 
 const struct sql_relation *sql_script_find(const struct sql_script *script, struct bytes name)
@@ -16,6 +18,15 @@ const struct sql_relation *sql_script_find(const struct sql_script *script, stru
             return script->relations[i - 1];
     }
     return NULL;
+}
+
+int32_t sql_script_tasks(const struct sql_script *script, size_t index)
+{
+    uint32_t at = script->places[index];
+    struct bytes text = bytes_of(script->text.data + at, script->text.len - at);
+    int32_t tasks = sql_tasks_hint_take(&text);
+    tasks = tasks ? tasks : sql_tasks_property(script->queries[index]);
+    return tasks ? tasks : 1;
 }
 
 static const struct sql_relation *find(void *context, struct bytes schema, struct bytes name)

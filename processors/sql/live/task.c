@@ -50,7 +50,8 @@ static bool keeps_nested_text(const struct live_query *query)
 int live_create(mr_task *t)
 {
     const struct live_query *query = t->self;
-    warn_of_properties(t, query->plan.statement);
+    if (!query->sends)
+        warn_of_properties(t, query->plan.statement);
     const struct live_plan *plan = &query->plan;
     struct live_task *task = mem_zalloc(1, sizeof(*task));
     task->query = query;
@@ -82,7 +83,7 @@ int live_create(mr_task *t)
     task->stages = query->stages ? stages_create(task) : NULL;
     t->self = task;
     char error[200] = "";
-    int status = sql_encoder_open(task->encoder, error, sizeof(error));
+    int status = query->sends ? 0 : sql_encoder_open(task->encoder, error, sizeof(error));
     task->stamp = live_stamp_create(query);
     if (!status && query->stages)
         status = stages_check_lookups(query, error, sizeof(error));

@@ -83,6 +83,8 @@ struct live_query {
     enum sql_misfit on_error;
     const struct sql_relation *output; /* what the query writes; NULL: a topic, as JSON */
     struct bytes shape;                /* see shape.h */
+    int32_t tasks;                     /* that read its inputs: see parallel/tasks.h */
+    bool sends; /* this is the query's reader: it has no stores, and sends the rows of groups */
 };
 
 /* The change of a table that is being processed: see changes.c. */
@@ -147,6 +149,8 @@ int live_check_state(struct live_task *task, bool keeps);
 const mr_row *live_next_row(struct live_task *task, mr_rows *rows, int *ret_verdict);
 /* Begin the accumulator of a row: see accumulator.c. */
 void live_acc_begin(struct live_task *task);
+/* Make the accumulator of `rows` rows for a query whose first aggregate is COUNT(*). */
+void live_acc_of_count(struct live_task *task, int64_t rows);
 /* Return the list of an aggregate in an accumulator; no entries if it is older than that. */
 struct sql_entries live_acc_list(
     const struct live_task *task, struct bytes accumulator, size_t index);
@@ -193,6 +197,10 @@ int live_group_add(struct live_task *task);
 /* Store the values of the current row for the group task->key, and update the row's accumulator
  * accordingly. See values.c. */
 void live_values_add(struct live_task *task);
+/* Append these values to a list of entries instead. live_values_take stores such a list for a
+ * group, and returns false if it is damaged. */
+void live_values_write(struct live_task *task, struct out *list);
+bool live_values_take(struct live_task *task, struct bytes group, struct sql_entries list);
 /* Compute the aggregates that depend on the group's stored values. */
 void live_values_read(
     struct live_task *task, const mr_window *window, struct bytes group, struct bytes accumulator);

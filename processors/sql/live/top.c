@@ -14,7 +14,7 @@
  */
 #include <xxhash.h>
 
-#include "processors/sql/live/task.h"
+#include "processors/sql/live/parallel/exchange.h"
 #include "processors/sql/rows/writer.h"
 
 void live_top_entry(struct live_task *task, const struct sql_value position[3], struct out *to)
@@ -128,8 +128,11 @@ int live_top_add(struct live_task *task)
     live_top_entry(task, task->record, &task->accumulator);
     if (task->frame.failed)
         return live_misfit(task, task->frame.error);
-    (void)mr_win_merge(task->task, (uint16_t)task->query->group_store, live_buf(&task->key),
-        live_buf(&task->accumulator));
+    if (task->query->sends)
+        live_send_list(task);
+    else
+        (void)mr_win_merge(task->task, (uint16_t)task->query->group_store, live_buf(&task->key),
+            live_buf(&task->accumulator));
     return MR_OK;
 }
 

@@ -184,6 +184,29 @@ static bool count_value(struct live_task *task, const struct out *key, bool uniq
     return count == (task->removes ? 0 : 1);
 }
 
+/* Write the key of a value's row, up to the value. */
+static void begin_added_key(
+    const struct live_task *task, struct bytes group, size_t index, struct out *key)
+{
+    key->len = 0;
+    if (!task->query->plan.window)
+        live_row_key(key, ROW_VALUE);
+    write_prefix(key, group, index);
+}
+
+/* Store the value of an aggregate, and update task->accumulator accordingly. */
+static void store_value(struct live_task *task, size_t index, const struct out *key)
+{
+    const struct live_plan *plan = &task->query->plan;
+    if (plan->window && plan->keep[index] == KEEP_LIST)
+        (void)mr_win_add(task->task, (uint16_t)task->query->list_store, live_buf(key), 1);
+    else if (plan->window)
+        (void)mr_win_add(task->task, (uint16_t)task->query->value_store, live_buf(key), 0);
+    else if (!count_value(task, key, plan->kept[index].unique) &&
+             plan->keep[index] == KEEP_DISTINCT)
+        memset(task->accumulator.data + LIVE_ACC_HEAD + index * CELL_SIZE, 0, CELL_SIZE);
+}
+
 void live_values_add(struct live_task *task)
 {
     const struct live_plan *plan = &task->query->plan;
@@ -191,20 +214,45 @@ void live_values_add(struct live_task *task)
     for (size_t i = 0; i < plan->aggregates.count && plan->keeps_values; i++) {
         if (!plan->keep[i])
             continue;
-        key.len = 0;
-        if (!plan->window)
-            live_row_key(&key, ROW_VALUE);
-        write_prefix(&key, bytes_of(task->key.data, task->key.len), i);
-        if (!write_value(task, i, &key))
-            continue;
-        if (plan->window && plan->keep[i] == KEEP_LIST)
-            (void)mr_win_add(task->task, (uint16_t)task->query->list_store, live_buf(&key), 1);
-        else if (plan->window)
-            (void)mr_win_add(task->task, (uint16_t)task->query->value_store, live_buf(&key), 0);
-        else if (!count_value(task, &key, plan->kept[i].unique) && plan->keep[i] == KEEP_DISTINCT)
-            memset(task->accumulator.data + LIVE_ACC_HEAD + i * CELL_SIZE, 0, CELL_SIZE);
+        begin_added_key(task, bytes_of(task->key.data, task->key.len), i, &key);
+        if (write_value(task, i, &key))
+            store_value(task, i, &key);
     }
     out_done(&key);
+}
+
+void live_values_write(struct live_task *task, struct out *list)
+{
+    const struct live_plan *plan = &task->query->plan;
+    for (size_t i = 0; i < plan->aggregates.count; i++) {
+        size_t at = list->len;
+        if (!plan->keep[i])
+            continue;
+        le_put32(out_add(list, 8) + 4, (uint32_t)i);
+        if (write_value(task, i, list))
+            le_put32(list->data + at, (uint32_t)(list->len - at - 4));
+        else
+            list->len = at;
+    }
+}
+
+bool live_values_take(struct live_task *task, struct bytes group, struct sql_entries list)
+{
+    const struct live_plan *plan = &task->query->plan;
+    size_t cells = (task->accumulator.len - LIVE_ACC_HEAD) / CELL_SIZE;
+    struct out key = { 0 };
+    bool valid = true;
+    for (struct bytes entry; valid && list.at != list.end;) {
+        size_t i = sql_next_entry(&list, &entry) && entry.len >= 4 ? le_get32(entry.data) : cells;
+        valid = i < cells && i < plan->aggregates.count && plan->keep[i];
+        if (!valid)
+            continue;
+        begin_added_key(task, group, i, &key);
+        out_bytes(&key, entry.data + 4, entry.len - 4);
+        store_value(task, i, &key);
+    }
+    out_done(&key);
+    return valid;
 }
 
 /* ---- results --------------------------------------------------------------------------------- */

@@ -113,6 +113,22 @@ bool sql_execution_bind(struct sql_execution *execution, struct sql_run *run)
     return check_error(execution);
 }
 
+static bool is_continuous(const struct sql_statement *statement)
+{
+    return statement->kind == STATEMENT_CREATE_AS || statement->kind == STATEMENT_INSERT ||
+           (statement->kind == STATEMENT_SELECT && statement->query->emit);
+}
+
+void sql_execution_explain_tasks(struct sql_execution *execution, const struct sql_catalog *catalog,
+    const struct sql_source *source)
+{
+    const struct sql_statement *explained = execution->statement->explained;
+    struct sql_place place = explained->place;
+    if (is_continuous(explained))
+        sql_explain_tasks(&execution->rows, catalog, source, explained,
+            bytes_of(execution->copy + place.at, place.end - place.at));
+}
+
 static void explain(struct sql_execution *execution, const struct sql_catalog *catalog)
 {
     const struct sql_statement *explained = execution->statement->explained;
@@ -124,8 +140,7 @@ static void explain(struct sql_execution *execution, const struct sql_catalog *c
         resolve_select(execution, catalog, explained);
         if (bind_select(execution, NULL))
             sql_explain_select(rows, explained->query);
-    } else if (kind == STATEMENT_SELECT || kind == STATEMENT_CREATE_AS ||
-               kind == STATEMENT_INSERT) {
+    } else if (is_continuous(explained)) {
         sql_explain_query(rows, catalog, explained,
             bytes_of(execution->copy + place.at, place.end - place.at), &execution->error);
     } else {

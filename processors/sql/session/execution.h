@@ -78,5 +78,9 @@ bool sql_execution_bind(struct sql_execution *execution, struct sql_run *run);
  * after the fetch. Only the first call has an effect. Returns whether the state is
  * EXECUTION_CALLER. */
 bool sql_execution_write(struct sql_execution *execution, struct bytes declaration);
+/* Complete the answer of EXPLAIN with the tasks of a continuous query. Unlike the other functions,
+ * this one uses both the catalog and the source. */
+void sql_execution_explain_tasks(struct sql_execution *execution, const struct sql_catalog *catalog,
+    const struct sql_source *source);
 
 #endif

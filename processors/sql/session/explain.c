@@ -11,6 +11,7 @@
 #include "processors/sql/live/query.h"
 #include "processors/sql/live/stages/stages.h"
 #include "processors/sql/session/replace.h"
+#include "processors/sql/session/tasks.h"
 #include "protocol/base/mem.h"
 #include "protocol/formats/json/json.h"
 
@@ -186,24 +187,6 @@ static int explain_script(struct bytes text, struct out *rows, struct sql_error 
     return query ? 0 : -EINVAL;
 }
 
-/* Append whether the new query can replace the running query of this name and keep its state. */
-static void explain_change(struct out *rows, const struct sql_catalog *catalog,
-    const struct sql_statement *statement, struct bytes text)
-{
-    struct out refusal = { 0 };
-    struct sql_error ignored = { 0 };
-    char *query = sql_replace_text(catalog, statement, text);
-    int r = sql_replace_check(catalog, statement->name, query, &refusal, &ignored);
-    if (r == 0)
-        sql_explain_step(
-            rows, "CREATE OR REPLACE continues with the state of the query that runs now");
-    else if (r != -ENOENT)
-        sql_explain_step(
-            rows, "%.*s", (int)refusal.len, refusal.len ? (const char *)refusal.data : "");
-    mem_free(query);
-    out_done(&refusal);
-}
-
 void sql_explain_query(struct out *rows, const struct sql_catalog *catalog,
     const struct sql_statement *statement, struct bytes text, struct sql_error *error)
 {
@@ -211,9 +194,80 @@ void sql_explain_query(struct out *rows, const struct sql_catalog *catalog,
     if (statement->kind == STATEMENT_SELECT) /* its result can be a stream or a table */
         out_text(&whole, "INSERT INTO \"the result\" ");
     out_bytes(&whole, text.data, text.len);
-    if (sql_catalog_check(
-            catalog, statement, bytes_of(whole.data, whole.len), explain_script, rows, error) &&
-        statement->kind == STATEMENT_CREATE_AS)
-        explain_change(rows, catalog, statement, text);
+    (void)sql_catalog_check(
+        catalog, statement, bytes_of(whole.data, whole.len), explain_script, rows, error);
     out_done(&whole);
+}
+
+/* ---- its tasks ------------------------------------------------------------------------------- */
+
+static void explain_plan(struct out *rows, struct sql_tasks tasks, const char *processor)
+{
+    if (tasks.reading == 1) {
+        sql_explain_step(rows, "all of this in one task: %s", tasks.reason);
+        return;
+    }
+    if (!tasks.grouping) {
+        sql_explain_step(rows,
+            "all of this in %d tasks; each record of the result keeps the partition of its input",
+            tasks.reading);
+        return;
+    }
+    sql_explain_step(rows,
+        "%d tasks read the input, compute its rows, and combine those of a group before each "
+        "commit",
+        tasks.reading);
+    sql_explain_step(rows,
+        "the internal topic %s-" SQL_GROUPS_TOPIC "-repartition brings each group to its task",
+        processor);
+    if (tasks.grouping > 1)
+        sql_explain_step(rows, "%d tasks store the groups and write the result", tasks.grouping);
+    else
+        sql_explain_step(
+            rows, "one task stores the groups and writes the result: %s", tasks.reason);
+}
+
+/* Append whether the new query can replace the running query of this name and keep its state. */
+static void explain_change(
+    struct out *rows, const struct sql_catalog *catalog, struct bytes name, const char *query)
+{
+    struct out refusal = { 0 };
+    struct sql_error ignored = { 0 };
+    int r = sql_replace_check(catalog, name, query, &refusal, &ignored);
+    if (r == 0)
+        sql_explain_step(
+            rows, "CREATE OR REPLACE continues with the state of the query that runs now");
+    else if (r != -ENOENT)
+        sql_explain_step(
+            rows, "%.*s", (int)refusal.len, refusal.len ? (const char *)refusal.data : "");
+    out_done(&refusal);
+}
+
+static void explain_stored(struct out *rows, const struct sql_catalog *catalog,
+    const struct sql_source *source, struct sql_statement statement, struct bytes text)
+{
+    bool creates = statement.kind == STATEMENT_CREATE_AS;
+    struct sql_entry old = { 0 };
+    statement.replace = creates; /* describe the query that runs, if there is one */
+    char *query = creates ? sql_replace_text(catalog, &statement, text)
+                          : mem_strndup((const char *)text.data, text.len);
+    bool runs = sql_find_replaced(catalog, &statement, text, &old) && *old.processor;
+    char *processor = runs ? mem_strdup(old.processor) : sql_processor_name(&statement, text);
+    explain_plan(rows, sql_plan_tasks(catalog, source, &statement, &query), processor);
+    if (creates)
+        explain_change(rows, catalog, statement.name, query);
+    sql_entry_done(&old);
+    mem_free(processor);
+    mem_free(query);
+}
+
+void sql_explain_tasks(struct out *rows, const struct sql_catalog *catalog,
+    const struct sql_source *source, const struct sql_statement *statement, struct bytes text)
+{
+    rows->len--;
+    if (statement->kind == STATEMENT_SELECT)
+        explain_plan(rows, (struct sql_tasks){ 1, 0, "its rows go to one client, in order" }, NULL);
+    else
+        explain_stored(rows, catalog, source, *statement, text);
+    out_text(rows, "]");
 }

@@ -2,6 +2,7 @@
 #ifndef PROCESSORS_SQL_SESSION_EXPLAIN_H
 #define PROCESSORS_SQL_SESSION_EXPLAIN_H
 
+#include "processors/sql/adhoc/source.h"
 #include "processors/sql/catalog/catalog.h"
 
 /* The columns of the rows, as page.h writes them. */
@@ -13,5 +14,9 @@ void sql_explain_select(struct out *rows, const struct sql_query *query);
 /* Append the steps of a continuous query, which has this text. Sets `error` if it can't run. */
 void sql_explain_query(struct out *rows, const struct sql_catalog *catalog,
     const struct sql_statement *statement, struct bytes text, struct sql_error *error);
+/* Append the tasks of such a query, and whether it can replace the running query of its name.
+ * `rows` is the complete array of its steps. Blocks on the source. */
+void sql_explain_tasks(struct out *rows, const struct sql_catalog *catalog,
+    const struct sql_source *source, const struct sql_statement *statement, struct bytes text);
 
 #endif

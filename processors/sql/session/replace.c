@@ -4,29 +4,50 @@
 #include <errno.h>
 #include <xxhash.h>
 
+#include "processors/plugin/module.h"
 #include "processors/sql/catalog/declaration.h"
 #include "processors/sql/language/dialect.h"
 #include "processors/sql/language/relation.h"
 #include "processors/sql/live/module.h"
 #include "protocol/base/mem.h"
 
-char *sql_insert_name(struct bytes text)
+/* Return the name of the entry and the processor of INSERT INTO ... SELECT. */
+static char *insert_name(struct bytes text)
 {
     struct bytes hint = bytes_text(SQL_DIALECT_7 " ");
+    (void)sql_tasks_hint_take(&text);
     size_t from = bytes_begin_with(text, hint) ? hint.len : 0;
     return mem_printf(
         "insert-%016llx", (unsigned long long)XXH3_64bits(text.data + from, text.len - from));
+}
+
+char *sql_processor_name(const struct sql_statement *statement, struct bytes text)
+{
+    struct bytes name = statement->name;
+    if (statement->kind == STATEMENT_INSERT)
+        return insert_name(text);
+    char *own = mem_strndup((const char *)name.data, name.len);
+    if (module_name_valid(own, MODULE_NAME_MAX))
+        return own;
+    mem_free(own);
+    return mem_printf("sql-%016llx", (unsigned long long)XXH3_64bits(name.data, name.len));
+}
+
+bool sql_find_replaced(const struct sql_catalog *catalog, const struct sql_statement *statement,
+    struct bytes text, struct sql_entry *ret)
+{
+    char *insert = statement->kind == STATEMENT_INSERT ? insert_name(text) : NULL;
+    bool found = (insert || statement->replace) &&
+                 sql_catalog_find(catalog, insert ? bytes_text(insert) : statement->name, ret);
+    mem_free(insert);
+    return found;
 }
 
 bool sql_replaces_dialect_7(
     const struct sql_catalog *catalog, const struct sql_statement *statement, struct bytes text)
 {
     struct sql_entry entry;
-    char *insert = statement->kind == STATEMENT_INSERT ? sql_insert_name(text) : NULL;
-    bool found = (insert || statement->replace) &&
-                 sql_catalog_find(catalog, insert ? bytes_text(insert) : statement->name, &entry);
-    mem_free(insert);
-    if (!found)
+    if (!sql_find_replaced(catalog, statement, text, &entry))
         return false;
     bool old = entry.dialect_7;
     sql_entry_done(&entry);

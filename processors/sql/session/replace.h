@@ -4,9 +4,12 @@
 
 #include "processors/sql/catalog/catalog.h"
 
-/* Return the name of the entry and the processor of INSERT INTO ... SELECT; free it with
- * mem_free. */
-char *sql_insert_name(struct bytes text);
+/* Return the name for the processor of a new query: that of its stream or table, if a processor can
+ * have it. Free it with mem_free. */
+char *sql_processor_name(const struct sql_statement *statement, struct bytes text);
+/* Find the entry whose place a new query takes. Free it with sql_entry_done. */
+bool sql_find_replaced(const struct sql_catalog *catalog, const struct sql_statement *statement,
+    struct bytes text, struct sql_entry *ret);
 /* Return whether a new query takes the place of one in the dialect of format 7, and its state. */
 bool sql_replaces_dialect_7(
     const struct sql_catalog *catalog, const struct sql_statement *statement, struct bytes text);

@@ -151,6 +151,8 @@ static void reply_first(struct sql_session *session, const struct sql_request *r
     if (execution->state == EXECUTION_SELECT) {
         next_page(session);
     } else if (execution->state == EXECUTION_ANSWERED) {
+        if (execution->statement->kind == STATEMENT_EXPLAIN)
+            sql_execution_explain_tasks(execution, session->catalog, &session->source);
         reply->kind = REPLY_ANSWER;
         out_text(&reply->columns, execution->columns ? execution->columns : "");
         take(&reply->rows, &execution->rows);

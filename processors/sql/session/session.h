@@ -45,7 +45,8 @@ struct sql_reply {
     int status;
     struct sql_error error;
     bool inferred;
-    int64_t limit; /* the LIMIT of SELECT ... EMIT CHANGES, which `query` lacks; -1: none */
+    int64_t limit;      /* the LIMIT of SELECT ... EMIT CHANGES, which `query` lacks; -1: none */
+    int32_t partitions; /* that the output of `query` needs, if it is created; 0: any number */
     uint64_t row_count;
     uint64_t records, skipped; /* as in struct sql_run; `message` says why the first was skipped */
     struct out columns, rows, message, declaration, query, topic;

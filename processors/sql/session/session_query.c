@@ -6,6 +6,7 @@
 #include "processors/sql/live/module.h"
 #include "processors/sql/session/replace.h"
 #include "processors/sql/session/session.h"
+#include "processors/sql/session/tasks.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
 
@@ -26,8 +27,9 @@ static bool check_replace(struct sql_session *session, const char *text)
     return r == 0 || r == -ENOENT;
 }
 
-/* Check the query, append the declaration of its output to the reply, and register its schema. */
-static bool check_query(struct sql_session *session, struct bytes own, const char *text)
+/* Check the query, add the hint of its tasks to *text, append the declaration of its output to the
+ * reply, and register its schema. */
+static bool check_query(struct sql_session *session, struct bytes own, char **text)
 {
     const struct sql_catalog *catalog = session->catalog;
     const struct sql_statement *statement = session->execution->statement;
@@ -38,8 +40,11 @@ static bool check_query(struct sql_session *session, struct bytes own, const cha
         sql_reply_refuse(&session->reply, &error);
         return false;
     }
+    struct sql_tasks tasks = sql_plan_tasks(catalog, &session->source, statement, text);
+    session->reply.partitions = tasks.reading > 1 && !tasks.grouping ? tasks.reading : 0;
     if (statement->kind == STATEMENT_CREATE_AS &&
-        (!sql_session_check_name(session) || (statement->replace && !check_replace(session, text))))
+        (!sql_session_check_name(session) ||
+            (statement->replace && !check_replace(session, *text))))
         return false;
     bool inserts = !declaration->len && catalog->find(catalog->context, statement->name, &target);
     (void)sql_execution_write(session->execution,
@@ -58,7 +63,7 @@ void sql_session_query(struct sql_session *session)
     own = old ? bytes_text(old) : own;
     char *text = statement->replace ? sql_replace_text(session->catalog, statement, own)
                                     : mem_strndup((const char *)own.data, own.len);
-    if (check_query(session, own, text)) {
+    if (check_query(session, own, &text)) {
         session->reply.kind = REPLY_QUERY;
         out_text(&session->reply.query, text);
     }

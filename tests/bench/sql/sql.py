@@ -10,6 +10,9 @@ q0 to q22 are continuous queries of the benchmark Nexmark over the events of nex
 Apache-2.0; the queries in queries/ ask what its queries ask). All sides read the same topic of a Millrace broker and
 write their results to it, exactly once. `hashtags` asks for the ten most frequent hashtags of stored posts.
 
+`groups` and `trending` run only in Millrace, over 8 partitions: in one task, and in the tasks that the planner chooses.
+The last line of each has the ratios of the time and of the CPU.
+
 Before the measurement, each query runs on a small topic, and the results of the sides must be equal. Then the sides
 take turns. The first round warms up and does not count. The figures are medians, with the least and the most in
 brackets. CPU is user plus system time of the application and of the broker, without the JVM's JIT compilers. The first
@@ -45,8 +48,17 @@ from spark_flink import OPENS
 
 STREAMS = ["q0", "q1", "q2", "q5", "q7", "q11", "q12", "q18", "q19", "q20", "q21", "q22"]
 QUESTIONS = ["hashtags"]
+# The queries that run in one task and in several: the kind of their input, and their text.
+TASKS = {
+    "groups": ("events", "SELECT auction, COUNT(*) AS n, SUM(price) AS total, MAX(price) AS most FROM bid"
+                         " WHERE event_type = 2 GROUP BY auction"),
+    "trending": ("posts", "SELECT window_start, tag, COUNT(*) AS n"
+                          " FROM TABLE(TUMBLE(TABLE posts, DESCRIPTOR(_ts), INTERVAL '1' MINUTE)),"
+                          " UNNEST(HASHTAGS(_value)) AS t(tag) GROUP BY window_start, window_end, tag"),
+}
+TASKS_PARTITIONS = 8
 # The rows of these results replace each other by their keys.
-TABLES = ["q18", "q19"]
+TABLES = ["q18", "q19", "groups", "trending"]
 # What two sides may answer differently: of bids at the same ms or with the same price any may be the last or the first.
 COMPARED = {"q18": ["auction", "bidder", "dateTime"], "q19": ["auction", "rn", "price"]}
 UNCOMPARED = ["q12"]  # depends on the clock on the wall
@@ -208,6 +220,17 @@ class Millrace(Side):
         return []  # broker_seconds counts the workers
 
 
+class MillraceTasks(Millrace):
+    """Runs a query of TASKS in at most so many tasks."""
+
+    def __init__(self, broker: harness.Broker, topic: str, tasks: int) -> None:
+        super().__init__(broker, topic)
+        self.tasks = tasks
+
+    def start(self, query: str) -> None:
+        self.sql(f"CREATE TABLE {query} WITH (tasks = {self.tasks}) AS {TASKS[query][1]}")
+
+
 class Flink(Side):
     """Runs the queries in a cluster inside of a JVM."""
 
@@ -277,6 +300,7 @@ class Site:
         self.broker = harness.Broker({"durability": "os", "log.retention.ms": -1})
         self.directory = self.broker.directory
         topic, lines = {"events": "nexmark", "posts": "posts"}[kind], self.directory / "lines"
+        self.topic = topic
         with open(lines, "wb") as file:
             subprocess.run([harness.BUILD / "tests" / "bench" / "sql" / "nexmark", kind, str(count), "-p",
                             str(partitions), "-r", str(rate)], stdout=file, check=True)
@@ -418,9 +442,31 @@ def compare(site: Site, query: str, rounds: int, measure: typing.Callable[[Site,
         print(f"{query:10}{type(side).__name__:10}{rates:36}{seconds:24}{memory}", flush=True)
 
 
+def compare_tasks(site: Site, query: str, rounds: int) -> None:
+    """Run a query in one task and in several, in turns, and print the medians and their ratios."""
+    sides = [MillraceTasks(site.broker, site.topic, tasks) for tasks in (1, site.partitions)]
+    runs: list[list[Run]] = [[], []]
+    for number in range(rounds + 1):
+        found = []
+        for side, row in zip(sides, runs):
+            warm(WARM_MB)
+            row.append(run_stream(site, side, query))
+            if number == 0:
+                found.append(results(site, query))
+            harness.millrace("topics", "delete", query, broker=site.broker)
+        if found:
+            must_agree(query, list(sides), found)
+    seconds = [[run.seconds * site.events / run.events for run in row[1:]] for row in runs]
+    rates = [[run.events / run.broker for run in row[1:]] for row in runs]
+    for side, own_rates, own_seconds in zip(sides, rates, seconds):
+        print(f"{query:10}{f'{side.tasks} tasks':10}{spread(own_rates, 0):36}{spread(own_seconds, 2)}")
+    print(f"{query:10}{statistics.median(seconds[1]) / statistics.median(seconds[0]):.2f} of the time, "
+          f"{statistics.median(rates[0]) / statistics.median(rates[1]):.2f} of the CPU", flush=True)
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--queries", default=",".join(STREAMS + QUESTIONS))
+    parser.add_argument("--queries", default=",".join([*STREAMS, *TASKS, *QUESTIONS]))
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--events", type=int, default=2000000)
     parser.add_argument("--posts", type=int, default=5000000)
@@ -438,6 +484,10 @@ def main() -> None:
         with Site("events", chosen.events, RATE, chosen.partitions) as site:
             for query in streams:
                 compare(site, query, chosen.rounds, measure_stream)
+    for query in filter(TASKS.__contains__, queries):
+        kind = TASKS[query][0]
+        with Site(kind, chosen.events if kind == "events" else chosen.posts, RATE, TASKS_PARTITIONS) as site:
+            compare_tasks(site, query, chosen.rounds)
     if questions:
         with Site("posts", chosen.posts, RATE, chosen.partitions) as site:
             for query in questions:

@@ -161,8 +161,13 @@ def test_a_script_of_sql_keeps_its_state_over_a_restart():
 
     for total in (20, 40):
         job.produce("in", [{"value": json.dumps({"shop": f"s{i % 3}", "amount": 2})} for i in range(30)])
-        with Copy(job):
+        with Copy(job) as copy:
             harness.wait_until(lambda: totals() == {"s0": total, "s1": total, "s2": total}, WAIT_S, "the sums", 0.1)
+            assert f"{job.name}.read has 2 tasks" in copy.log() and f"{job.name} has 2 tasks" in copy.log()
+        job.client("topics", "alter", job.topic("in"), "-p", 2 + total // 20)
+    job.client("topics", "delete", f"{job.name}.checkpoints")
+    with Copy(job) as copy:
+        assert f"also delete {job.name}.read.checkpoints" in copy.ends(2)
 
 
 def restored(copy):

@@ -64,6 +64,7 @@ struct maker {
     /* An error leaves out the whole record. Its other rows can matter for sessions, for ROW_NUMBER,
      * for the partners of a stream and for other elements of an array. */
     bool no_errors;
+    bool parallel; /* see live_case_make_parallel */
 };
 
 static size_t below(struct maker *maker, size_t bound)
@@ -116,6 +117,7 @@ static void fill_stream(struct maker *maker, const char *topic)
     for (size_t i = 0; i < count; i++) {
         char key[8];
         int64_t late = chance(maker, 30) ? (int64_t)below(maker, DISORDER_MS) : 0;
+        late *= maker->parallel ? 8 : 1;
         now += (int64_t)below(maker, chance(maker, 10) ? 5 * STEP_MS : STEP_MS);
         (void)snprintf(key, sizeof(key), "k%d", (int)below(maker, 9));
         make_stream_value(maker, &value);
@@ -262,14 +264,14 @@ static void write_stream(struct maker *maker, const char *from)
     } else {
         out_printf(maker->text, " FROM %s", from);
     }
-    if (chance(maker, 25)) {
+    if (chance(maker, 25) && !maker->parallel) {
         out_text(maker->text, chance(maker, 50) ? " LEFT JOIN" : " JOIN");
         out_text(maker->text, " t ON t.k = s.b");
         out_text(maker->text, chance(maker, 20) ? " AND t.v > 1" : "");
         add_column(maker, "t.v", 'n');
         add_column(maker, "t.w", 'v');
     }
-    if (chance(maker, 25)) {
+    if (chance(maker, 25) && !maker->parallel) {
         out_text(maker->text, chance(maker, 50) ? " LEFT JOIN" : " JOIN");
         out_text(maker->text, " u ON s.a = u.k");
         add_column(maker, "u.w", 'v');
@@ -277,8 +279,10 @@ static void write_stream(struct maker *maker, const char *from)
     }
     if (chance(maker, 25)) {
         out_text(maker->text, ", UNNEST(s.tags) AS g(tag)");
-        maker->no_errors = true;
+        maker->no_errors = !maker->parallel;
         add_column(maker, "g.tag", 'v');
+        if (maker->parallel) /* it fails for the empty tag */
+            add_column(maker, "(6 / LENGTH(g.tag))", 'n');
     }
 }
 
@@ -355,6 +359,17 @@ static void write_items(struct maker *maker)
     }
 }
 
+static void write_ordered_aggregate(struct maker *maker)
+{
+    static const char *const forms[][2] = { { "FIRST(", ")" }, { "LAST(", ")" },
+        { "EARLIEST_BY_OFFSET(", ")" }, { "LATEST_BY_OFFSET(", ", 2)" }, { "ARRAY_AGG(", ")" },
+        { "ANY_VALUE(", ")" }, { "MAX_BY(", ", s.a)" } };
+    size_t at = below(maker, ARRAY_COUNT(forms));
+    out_text(maker->text, forms[at][0]);
+    write_expr(maker, any_type(maker));
+    out_text(maker->text, forms[at][1]);
+}
+
 static void write_aggregate(struct maker *maker)
 {
     static const struct {
@@ -411,7 +426,10 @@ static void write_groups(struct maker *maker, const char *window, struct bytes f
     }
     for (size_t i = 0, aggregates = 1 + below(maker, 4); i < aggregates; i++) {
         out_text(text, i ? ", " : "");
-        write_aggregate(maker);
+        if (maker->parallel && chance(maker, 30))
+            write_ordered_aggregate(maker);
+        else
+            write_aggregate(maker);
         out_printf(text, " AS x%zu", items++);
     }
     out_bytes(text, from.data, from.len);
@@ -511,7 +529,7 @@ static void make_top_changes(struct maker *maker)
     struct out *text = maker->text;
     int limit = 1 + (int)below(maker, 3);
     maker->made->table = true;
-    if (chance(maker, 50)) {
+    if (chance(maker, 50) || maker->parallel) {
         out_text(text, "SELECT * FROM (SELECT s.b AS x0, s.a AS x1, SUM(s.c) AS x2, ROW_NUMBER() "
                        "OVER (PARTITION BY s.b ORDER BY ");
         see_stream(maker);
@@ -594,8 +612,10 @@ static void make_nested(struct maker *maker)
     nested_case_make(maker->made, &maker->random);
 }
 
-void live_case_make(struct live_case *ret, uint64_t seed)
+static void make_case(struct live_case *ret, uint64_t seed, bool parallel)
 {
+    static const enum live_form parallel_forms[] = { LIVE_ROWS, LIVE_GROUPS, LIVE_WINDOWS,
+        LIVE_WINDOWS, LIVE_TOP_ROWS, LIVE_TOP_GROUPS, LIVE_TOP_CHANGES };
     static void (*const make[LIVE_FORMS])(struct maker *) = {
         [LIVE_ROWS] = make_rows,
         [LIVE_GROUPS] = make_groups,
@@ -612,18 +632,31 @@ void live_case_make(struct live_case *ret, uint64_t seed)
         [LIVE_NESTED] = make_nested,
     };
     struct maker maker = { .random = random_seeded(seed), .made = ret, .text = &ret->select };
+    maker.parallel = parallel;
     *ret = (struct live_case){ .emit = "" };
     sql_topics_init(&ret->topics);
     fill_stream(&maker, "s");
     fill_stream(&maker, "r");
     fill_tables(&maker);
     ret->form = chance(&maker, 30) ? LIVE_NESTED : (enum live_form)below(&maker, LIVE_NESTED);
+    if (parallel)
+        ret->form = parallel_forms[below(&maker, ARRAY_COUNT(parallel_forms))];
     maker.no_errors = ret->form == LIVE_SESSIONS || ret->form == LIVE_TOP_ROWS ||
                       ret->form == LIVE_TOP_GROUPS || ret->form == LIVE_TOP_CHANGES ||
                       ret->form == LIVE_STREAM_JOIN;
     make[ret->form](&maker);
     *out_add(&ret->select, 1) = '\0';
     *out_add(&ret->inner, 1) = '\0';
+}
+
+void live_case_make(struct live_case *ret, uint64_t seed)
+{
+    make_case(ret, seed, false);
+}
+
+void live_case_make_parallel(struct live_case *ret, uint64_t seed)
+{
+    make_case(ret, seed, true);
 }
 
 void live_case_done(struct live_case *made)

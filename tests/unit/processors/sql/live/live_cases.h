@@ -37,6 +37,9 @@ extern const char live_declarations[];
 extern const char *const live_form_names[LIVE_FORMS];
 
 void live_case_make(struct live_case *ret, uint64_t seed);
+/* Make a query that can have several tasks. Its records can be late, its aggregates can depend on
+ * their order, and a row of a record can fail after others were added. */
+void live_case_make_parallel(struct live_case *ret, uint64_t seed);
 void live_case_done(struct live_case *made);
 
 #endif

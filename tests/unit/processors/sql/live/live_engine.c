@@ -87,8 +87,8 @@ static void take_text(struct sql_topics *written, char *text)
     }
 }
 
-char *live_engine_run(
-    const struct sql_topics *topics, const char *script, uint64_t seed, struct sql_topics *written)
+char *live_engine_run(const struct sql_topics *topics, const char *script, uint64_t seed,
+    struct sql_topics *written, struct live_counts *ret)
 {
     struct engine *engine = mem_alloc(sizeof(*engine));
     struct random random = random_seeded(seed);
@@ -105,7 +105,11 @@ char *live_engine_run(
     } else {
         produce_all(engine, &random, topics, positions, false, true);
         engine_settle(engine, "o");
+        engine_pass(engine, 500); /* the tasks before an internal topic announce their time */
+        engine_settle(engine, "o");
         struct engine_info info = engine_info(engine, "o");
+        *ret =
+            (struct live_counts){ info.tasks, info.records, info.late, info.dead + info.dropped };
         if (*info.error)
             result = mem_printf("error: %s", info.error);
         char *text = engine_text(engine, "o");

@@ -1,0 +1,139 @@
+"""A continuous query over several partitions has several tasks, gives the result of one, and stays one query."""
+
+import json
+import pathlib
+import sys
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
+import harness
+
+START_MS = 1700000000000
+GROUPS = "SELECT k, COUNT(*) AS n{} FROM s GROUP BY k"
+WINDOWS = ("SELECT window_start, k, COUNT(*) AS n, LAST(v) AS v FROM TUMBLE(TABLE {}, DESCRIPTOR(_ts),"
+           " INTERVAL '10' SECOND) GROUP BY window_start, k EMIT FINAL")
+
+
+def ask(broker, text):
+    return broker.ask("POST", "/v1/sql", {"sql": text})
+
+
+def sql(broker, text):
+    status, answer = ask(broker, text)
+    assert status == 200, (text, answer)
+    return sorted(answer.get("rows", []), key=str)
+
+
+def explain(broker, text):
+    return "\n".join(step for step, in sql(broker, "EXPLAIN " + text))
+
+
+def listed(broker):
+    return {row["name"]: row for row in broker.ask("GET", "/v1/processors")[1]["processors"]}
+
+
+def settle(broker, name, records):
+    def done():
+        row = listed(broker)[name]
+        assert not row["error"], row
+        return row["state"] == "RUNNING" and row["lag"] == 0 and row["records"] == records
+    harness.wait_until(done, what=f"the end of {name}")
+    return listed(broker)[name]
+
+
+def produce(broker, numbers, partitions=4):
+    """Write records whose equal keys are in all partitions. Every 50th is late, and every 101st does not fit."""
+    lines = [{"partition": n % partitions, "timestamp": START_MS + 100 * n - 20000 * (n % 50 == 49),
+              "key": f"r{n}", "value": {"k": f"k{n % 7}", "v": "bad" if n % 101 == 100 else n}} for n in numbers]
+    harness.millrace("produce", "s", "-J", "-q", broker=broker, input="\n".join(map(json.dumps, lines)))
+
+
+def begin(broker):
+    sql(broker, "CREATE STREAM s (k VARCHAR, v BIGINT) WITH (partitions = 4, retention = '100000 days')")
+    produce(broker, range(1000))
+
+
+def test_several_tasks_give_the_result_of_one():
+    with harness.Broker() as broker:
+        begin(broker)
+        sql(broker, "CREATE STREAM one WITH (tasks = 1) AS " + WINDOWS.format("s"))
+        sql(broker, "CREATE STREAM many AS " + WINDOWS.format("s"))
+        sql(broker, "CREATE STREAM copy AS SELECT k, v FROM s")
+        one, many, copy = [settle(broker, name, 1000) for name in ("one", "many", "copy")]
+        assert [row["tasks"] for row in (one, many, copy)] == [1, 5, 4]
+        assert one["late"] == many["late"] > 0 and one["dead"] == many["dead"] == 9, (one, many)
+        assert one["emitted"] == many["emitted"] and many["inputs"] == ["s"], many
+        assert sql(broker, 'SELECT COUNT(*) FROM "many.dead"') == [[9]]
+        sql(broker, "CREATE STREAM later AS " + WINDOWS.format("copy"))
+        assert settle(broker, "later", 991)["late"] == one["late"]
+        rows = [sql(broker, f"SELECT _offset, window_start, k, n, v FROM {name}") for name in ("one", "many", "later")]
+        assert len(rows[0]) > 60 and rows[0] == rows[1] == rows[2]
+
+
+def test_a_query_keeps_its_tasks():
+    with harness.Broker() as broker:
+        begin(broker)
+        create = "CREATE TABLE o AS " + GROUPS.format("")
+        sql(broker, create)
+        assert settle(broker, "o", 1000)["tasks"] == 8 and list(listed(broker)) == ["o"]
+        assert sql(broker, "SELECT name, query FROM system.queries") == [["o", create]]
+        state = harness.millrace("process", "query", "o", "groups", "--json", broker=broker).stdout
+        assert len(state.splitlines()) == 7, state
+        harness.millrace("topics", "alter", "s", "-p", "6", broker=broker)
+        produce(broker, range(1000, 1300), 6)
+        broker.kill9()
+        broker.start()
+        settle(broker, "o", 1300)
+        sql(broker, "PAUSE o")
+        produce(broker, range(1300, 1600), 6)
+        sql(broker, "RESUME o")
+        status, answer = ask(broker, "CREATE OR REPLACE TABLE o WITH (tasks = 2) AS " + GROUPS.format(""))
+        assert status != 200 and "the number of tasks" in answer["error"], answer
+        sql(broker, "CREATE OR REPLACE TABLE o AS " + GROUPS.format(", MAX(k) AS m"))
+        assert settle(broker, "o", 1600)["tasks"] == 8
+        assert sql(broker, "SELECT k, n FROM o") == sql(broker, GROUPS.format(""))
+        harness.millrace("process", "rewind", "o", "--to", "earliest", broker=broker)
+        settle(broker, "o", 1600)
+        assert sql(broker, "SELECT * FROM o") == sql(broker, GROUPS.format(", MAX(k)"))
+        sql(broker, "PAUSE o")
+        sql(broker, "DROP TABLE o DELETE TOPIC")
+        assert sql(broker, "SELECT name FROM system.topics") == [["s"]] and not listed(broker)
+
+
+def test_a_file_is_refused_if_its_state_has_other_tasks():
+    def load(tasks):
+        file.write_text("CREATE STREAM s (k VARCHAR, v BIGINT);"
+                        f" CREATE TABLE o WITH (tasks = {tasks}) AS SELECT COUNT(*) AS n FROM s")
+        return harness.millrace("process", "load", file, "--replace", broker=broker, check=False)
+
+    with harness.Broker() as broker:
+        file = broker.directory / "o.sql"
+        begin(broker)
+        for tasks, others in ((2, (1, 4)), (1, (2,))):
+            assert load(tasks).returncode == 0
+            settle(broker, "o", 1000)
+            for other in others:
+                assert b"another number of tasks" in load(other).stderr, (tasks, other)
+            assert load(tasks).returncode == 0
+            harness.millrace("process", "unload", "o", "--forget", broker=broker)
+
+
+def test_explain_shows_the_tasks():
+    with harness.Broker() as broker:
+        sql(broker, "CREATE STREAM s (k VARCHAR, v BIGINT) WITH (partitions = 4)")
+        sql(broker, "CREATE STREAM narrow (k VARCHAR, v BIGINT) WITH (partitions = 1)")
+        sql(broker, "CREATE TABLE t (k VARCHAR PRIMARY KEY, v BIGINT) WITH (partitions = 4)")
+        for query, expected in (
+                ("TABLE o AS " + GROUPS.format(""), "o-groups-repartition"),
+                ("TABLE o WITH (tasks = 3) AS " + GROUPS.format(""), "3 tasks store the groups"),
+                ("TABLE o AS SELECT COUNT(*) AS n FROM s", "one task stores the groups"),
+                ("TABLE o AS SELECT k, COUNT(*) AS n FROM narrow GROUP BY k", "its input has one partition"),
+                ("TABLE o AS SELECT v, COUNT(*) AS n FROM t GROUP BY v", "in one task: the changes of a table"),
+                ("STREAM o AS SELECT v FROM s", "all of this in 4 tasks"),
+                ("STREAM o AS SELECT k, v FROM s PARTITION BY k", "in one task: its records get new keys"),
+                ("STREAM o WITH (partitions = 4) AS SELECT v FROM s", "in one task: the partitions of its result"),
+                ("STREAM o WITH (partitions = 6, tasks = 4) AS SELECT v FROM s", "all of this in 3 tasks")):
+            assert expected in explain(broker, "CREATE " + query), (query, explain(broker, "CREATE " + query))
+
+
+if __name__ == "__main__":
+    harness.main(globals())
