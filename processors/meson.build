@@ -97,6 +97,7 @@ processors_sources = isolation_sources + files(
   'state/windows/slide_report.c',
   'state/windows/slide_series.c',
   'state/windows/slides.c',
+  'state/windows/window_blocks.c',
   'state/windows/window_changelog.c',
   'state/windows/window_query.c',
   'state/windows/window_read.c',

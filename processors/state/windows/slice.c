@@ -18,7 +18,7 @@ struct slice *slice_create(int64_t start, bool accs, bool changes)
     return slice;
 }
 
-void slice_destroy(struct slice *slice)
+void slice_clear(struct slice *slice)
 {
     for (size_t i = 0; slice->accs && i < slice->count; i++)
         mem_free(slice->entries[i].acc);
@@ -26,6 +26,20 @@ void slice_destroy(struct slice *slice)
     mem_free(slice->keys);
     mem_free(slice->index);
     mem_free(slice->homes);
+    slice->entries = NULL;
+    slice->keys = NULL;
+    slice->index = NULL;
+    slice->homes = NULL;
+    if (slice->changes)
+        slice->changes = mem_realloc(slice->changes, sizeof(*slice->changes));
+    slice->count = slice->capacity = slice->keys_len = slice->keys_capacity = 0;
+    slice->index_size = slice->acc_bytes = slice->newest = 0;
+    slice->has_partial = false;
+}
+
+void slice_destroy(struct slice *slice)
+{
+    slice_clear(slice);
     mem_free(slice->changes);
     mem_free(slice);
 }
@@ -164,6 +178,19 @@ void slice_set_home(struct slice *slice, uint32_t slot, uint64_t home)
     slice->homes[slot] = home;
 }
 _Static_assert(HOME_ROW_KEY == 0, "slice_set_home allocates zeroed homes");
+
+uint32_t slice_put(struct slice *slice, struct bytes key, uint64_t hash, uint16_t from,
+    const struct window_value *value)
+{
+    bool created;
+    uint32_t slot = slice_get_entry(slice, key, hash, from, &created);
+    if (slice->accs)
+        slice_set_acc(slice, &slice->entries[slot], value->acc);
+    else
+        slice->entries[slot].number = value->number;
+    slice_set_home(slice, slot, value->home);
+    return slot;
+}
 
 /* ---- the order of changes -------------------------------------------------------------------- */
 

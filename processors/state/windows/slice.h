@@ -13,6 +13,7 @@
 #include <stdint.h>
 
 #include "processors/state/store.h"
+#include "processors/state/windows/window_value.h"
 #include "protocol/base/bytes.h"
 
 struct slice_acc {
@@ -31,8 +32,12 @@ struct slice_entry {
     /* The first window in which the value counts, as a window number: see windows.h. If `from` is
      * not 0, the entry is called a partial value. */
     uint16_t from;
-    bool dirty; /* in the `dirty` list of this write batch */
+    bool dirty;     /* in the `dirty` list of this write batch */
+    uint8_t stored; /* ENTRY_*; kept up to date only in a store that has a map on disk */
 };
+
+/* How an entry relates to its row on disk. */
+enum { ENTRY_NEW, ENTRY_STORED, ENTRY_CHANGED };
 
 /* The last change of an entry, for early results. It is also an element of a list that has the
  * entries of the slice in the order of their last change. */
@@ -49,6 +54,7 @@ struct slice {
     bool accs;        /* the values are accumulators */
     bool has_partial; /* some entries are partial values */
     bool dropped;     /* no open window contains the slice */
+    bool in_block;    /* a struct window_block describes the slice */
     struct slice_entry *entries;
     size_t count, capacity;
     uint8_t *keys;
@@ -70,12 +76,22 @@ struct slice {
     int64_t log_offset;   /* all changelog records of the slice are at this offset or later */
     int64_t rewrite_from; /* end of the changelog when the rewriting of the entries began */
     uint32_t rewrite_left;
+
+    /* The rows on disk: see spill/slice_spill.h. */
+    struct slice_stored {
+        uint64_t rows;      /* a lower bound of their number; 0 only if there are none */
+        uint64_t rows_seen; /* by the rewriting of the changelog */
+        uint64_t epoch;     /* of the last change of an entry that is no longer in memory */
+        uint64_t listed;    /* the greatest epoch in the list of changes on disk; 0: none */
+    } stored;
 };
 
 /* Create an empty slice. With `accs`, its values are accumulators. With `changes`, it tracks the
  * last change of each entry. */
 struct slice *slice_create(int64_t start, bool accs, bool changes);
 void slice_destroy(struct slice *slice);
+/* Free all entries. */
+void slice_clear(struct slice *slice);
 /* Return how much memory the slice takes. */
 size_t slice_bytes(const struct slice *slice);
 
@@ -94,6 +110,18 @@ int64_t slice_find(const struct slice *slice, struct bytes key, uint64_t hash, u
  * or -1. */
 int64_t slice_next_partial(
     const struct slice *slice, struct bytes key, uint64_t hash, uint16_t after);
+/* Return the index of the key's entry with the lowest `from`, or -1. */
+static inline int64_t slice_first_of_key(const struct slice *slice, struct bytes key, uint64_t hash)
+{
+    int64_t slot = slice_find(slice, key, hash, 0);
+    return slot >= 0 ? slot : slice_next_partial(slice, key, hash, 0);
+}
+/* Return the index of the entry with the same key and the next higher `from`, or -1. */
+static inline int64_t slice_next_of_key(const struct slice *slice, int64_t slot)
+{
+    const struct slice_entry *entry = &slice->entries[slot];
+    return slice_next_partial(slice, slice_key(slice, entry), entry->hash, entry->from);
+}
 /* Return the index of the key's entry that counts from window `from` on. If there is none, create
  * it with the number 0 or an empty accumulator. */
 uint32_t slice_get_entry(
@@ -110,12 +138,24 @@ static inline uint64_t slice_home(const struct slice *slice, uint32_t slot)
 }
 void slice_set_home(struct slice *slice, uint32_t slot, uint64_t home);
 
+static inline struct window_value slice_value(const struct slice *slice, uint32_t slot)
+{
+    const struct slice_entry *entry = &slice->entries[slot];
+    if (slice->accs)
+        return (struct window_value){ .acc = slice_acc(entry), .home = slice_home(slice, slot) };
+    return (struct window_value){ .number = entry->number, .home = slice_home(slice, slot) };
+}
+/* Set the value of the key's entry that counts from window `from` on. Returns its index. */
+uint32_t slice_put(struct slice *slice, struct bytes key, uint64_t hash, uint16_t from,
+    const struct window_value *value);
+
 /* Record that an entry changed in `epoch`. Epochs must not decrease from call to call. */
 void slice_note_change(struct slice *slice, uint32_t slot, uint64_t epoch);
 /* Return the epoch of the last change in the slice; 0: none. */
 static inline uint64_t slice_newest_epoch(const struct slice *slice)
 {
-    return slice->newest ? slice->changes[slice->newest - 1].epoch : 0;
+    uint64_t newest = slice->newest ? slice->changes[slice->newest - 1].epoch : 0;
+    return newest > slice->stored.epoch ? newest : slice->stored.epoch;
 }
 
 #endif

@@ -198,8 +198,7 @@ int64_t windows_changelog_start(const struct state_store *store)
 
 struct value {
     uint16_t from;
-    int64_t number;
-    struct bytes acc;
+    struct window_value value;
 };
 
 /* Read a value as put_value has written it. Returns false if it is not complete. */
@@ -211,27 +210,14 @@ static bool take_value(struct bytes *left, bool bare, bool acc, struct value *re
     const uint8_t *at = left->data + (bare ? 0 : FROM_SIZE);
     *ret = (struct value){ .from = bare ? 0 : be_get16(left->data) };
     if (acc)
-        ret->acc = bytes_of(at + LENGTH_SIZE, be_get32(at));
+        ret->value.acc = bytes_of(at + LENGTH_SIZE, be_get32(at));
     else
-        ret->number = (int64_t)be_get64(at);
-    if (left->len - head < ret->acc.len)
+        ret->value.number = (int64_t)be_get64(at);
+    if (left->len - head < ret->value.acc.len)
         return false;
-    left->data += head + ret->acc.len;
-    left->len -= head + ret->acc.len;
+    left->data += head + ret->value.acc.len;
+    left->len -= head + ret->value.acc.len;
     return true;
-}
-
-static void restore_value(
-    struct slice *slice, struct bytes key, const struct value *value, uint64_t home)
-{
-    bool created;
-    uint32_t slot =
-        slice_get_entry(slice, key, XXH3_64bits(key.data, key.len), value->from, &created);
-    if (slice->accs)
-        slice_set_acc(slice, &slice->entries[slot], value->acc);
-    else
-        slice->entries[slot].number = value->number;
-    slice_set_home(slice, slot, home);
 }
 
 /* Restore all values of a key in a slice. Returns false if the store can't have written them. */
@@ -242,15 +228,17 @@ static bool restore_values(
     int64_t last = windows_last_end(windows, slice->start);
     int64_t windows_max =
         (last - windows_first_end(windows, slice->start)) / windows->base.spec.step_ms;
+    uint64_t hash = XXH3_64bits(key.data, key.len);
     struct bytes left = row->value;
     do {
         struct value value;
         if (!take_value(&left, bare, slice->accs, &value) || value.from > windows_max)
             return false;
         /* A leading count of 0 before other values may be only a placeholder. */
-        bool unsure = bare && value.number == 0 && left.len;
-        if (!unsure || slice_find(slice, key, XXH3_64bits(key.data, key.len), 0) >= 0)
-            restore_value(slice, key, &value, row->home);
+        bool unsure = bare && value.value.number == 0 && left.len;
+        value.value.home = row->home;
+        if (!unsure || slice_find(slice, key, hash, 0) >= 0)
+            (void)slice_put(slice, key, hash, value.from, &value.value);
         bare = false;
     } while (left.len);
     return true;

@@ -25,8 +25,7 @@ struct open_window {
 static uint16_t number_of(
     const struct windows *windows, const struct open_window *window, const struct slice *slice)
 {
-    int64_t first = windows_first_end(windows, slice->start);
-    return (uint16_t)((window->end - first) / windows->base.spec.step_ms);
+    return windows_number(windows, window->end, slice->start);
 }
 
 /* Find the first open window that has slices and ends at `end` or later. Returns false if there is
@@ -47,55 +46,32 @@ static bool find_window(const struct windows *windows, int64_t end, struct open_
 
 /* ---- the values of a key --------------------------------------------------------------------- */
 
-struct window_sum {
-    const struct windows *windows;
-    struct state_row row;
-    bool found, failed; /* failed: the function `merge` of the plugin has failed */
-};
-
-static void add_value(struct window_sum *sum, const struct slice_entry *entry)
+void windows_return_sum(
+    struct windows *windows, int64_t end, struct bytes key, struct store_read *read)
 {
-    const struct windows *windows = sum->windows;
-    const mr_store_decl *decl = windows->base.decl;
-    struct out *merged = (struct out *)(uintptr_t)&windows->merged;
-    if (windows->accs) {
-        sum->failed |= window_acc_merge(decl, merged, !sum->found, slice_acc(entry)) != 0;
-        sum->row.value = bytes_or_empty(bytes_of(merged->data, merged->len));
-    } else if (!sum->found) {
-        sum->row.number = entry->number;
-    } else if (window_number_add(decl->kind, &sum->row.number, entry->number, false)) {
-        sum->row.number = entry->number < 0 ? INT64_MIN : INT64_MAX;
-    }
-    sum->found = true;
+    const struct window_sum *sum = &windows->sum;
+    const struct state_row row = { .has = STATE_WINDOW | (windows->accs ? 0 : STATE_NUMBER),
+        .key = key,
+        .value = sum->failed ? bytes_of(NULL, 0) : sum->value.acc,
+        .number = sum->value.number,
+        .start = end - windows->base.spec.size_ms,
+        .end = end };
+    if (row.number || windows->base.decl->kind != MR_STORE_WINDOW_COUNT)
+        read->each(read, &row);
 }
 
 /* Read the row of a key in a window. */
-static void read_key(const struct windows *windows, const struct open_window *window,
-    struct bytes key, uint64_t hash, struct store_read *read)
+static void read_key(struct windows *windows, const struct open_window *window, struct bytes key,
+    uint64_t hash, struct store_read *read)
 {
-    struct window_sum sum = { .windows = windows,
-        .row = { .has = STATE_WINDOW | (windows->accs ? 0 : STATE_NUMBER),
-            .key = key,
-            .start = window->end - windows->base.spec.size_ms,
-            .end = window->end } };
+    window_sum_begin(&windows->sum);
     for (size_t i = window->first; i < window->after; i++) {
         const struct slice *slice = windows->live[i];
-        uint16_t number = number_of(windows, window, slice);
-        int64_t slot = slice_find(slice, key, hash, 0);
-        if (slot >= 0)
-            add_value(&sum, &slice->entries[slot]);
-        for (uint16_t from = 0; (slot = slice_next_partial(slice, key, hash, from)) >= 0;) {
-            from = slice->entries[slot].from;
-            if (from > number)
-                break;
-            add_value(&sum, &slice->entries[slot]);
-        }
+        windows_sum_key(windows, slice, key, hash, number_of(windows, window, slice));
     }
-    if (sum.failed)
-        sum.row.value = bytes_of(NULL, 0);
     read->effort -= (int64_t)(window->after - window->first);
-    if (sum.found && (sum.row.number || windows->base.decl->kind != MR_STORE_WINDOW_COUNT))
-        read->each(read, &sum.row);
+    if (window_sum_end(&windows->sum))
+        windows_return_sum(windows, window->end, key, read);
 }
 
 /* ---- all keys -------------------------------------------------------------------------------- */
@@ -109,9 +85,7 @@ static bool is_first_entry(
     struct bytes key = slice_key(windows->live[at], entry);
     for (size_t i = window->first; i <= at; i++) {
         const struct slice *slice = windows->live[i];
-        int64_t found = slice_find(slice, key, entry->hash, 0);
-        if (found < 0)
-            found = slice_next_partial(slice, key, entry->hash, 0);
+        int64_t found = slice_first_of_key(slice, key, entry->hash);
         if (found >= 0 && slice->entries[found].from <= number_of(windows, window, slice))
             return i == at && found == slot;
     }
@@ -121,7 +95,7 @@ static bool is_first_entry(
 /* Read the rows of a window from the cursor on. Returns false if the effort is used up; the cursor
  * is then at the next entry. */
 static bool read_window(
-    const struct windows *windows, const struct open_window *window, struct store_read *read)
+    struct windows *windows, const struct open_window *window, struct store_read *read)
 {
     uint64_t *at = read->cursor.at;
     int64_t start = window->end - windows->base.spec.size_ms;
@@ -148,7 +122,7 @@ static bool read_window(
 
 void windows_query(struct state_store *store, struct store_read *read)
 {
-    const struct windows *windows = windows_of(container_of(store, struct window_store, store));
+    struct windows *windows = windows_of(container_of(store, struct window_store, store));
     const struct window_spec *spec = &windows->base.spec;
     uint64_t hash = read->key.data ? XXH3_64bits(read->key.data, read->key.len) : 0;
     uint64_t *at = read->cursor.at;

@@ -10,6 +10,7 @@
  */
 #include <stdlib.h>
 #include <string.h>
+#include <xxhash.h>
 
 #include "processors/state/windows/window_value.h"
 #include "processors/state/windows/windows.h"
@@ -163,14 +164,13 @@ static bool has_slice(
 /* Return the index of the window being read among the windows that contain the slice. */
 static uint16_t window_number(const struct reading *reading, const struct slice *slice)
 {
-    int64_t first = windows_first_end(reading->windows, slice->start);
-    return (uint16_t)((reading->end - first) / reading->windows->base.spec.step_ms);
+    return windows_number(reading->windows, reading->end, slice->start);
 }
 
 static void add_slice(struct reading *reading, const struct slice *slice)
 {
     struct window_rows *rows = reading->rows;
-    uint16_t number = window_number(reading, slice);
+    uint16_t number = slice->has_partial ? window_number(reading, slice) : 0;
     if (reading->only_found && rows->count < slice->count) {
         for (size_t i = 0; i < rows->count; i++)
             add_values_of_key(reading, &rows->rows[i], slice, number);
@@ -192,7 +192,7 @@ static void add_slice(struct reading *reading, const struct slice *slice)
  * later, or at once if reading->unique is set. */
 static void add_changed_keys(struct reading *reading, const struct slice *slice, uint64_t epoch)
 {
-    uint16_t number = window_number(reading, slice);
+    uint16_t number = slice->has_partial ? window_number(reading, slice) : 0;
     for (uint32_t at = slice->newest; at && slice->changes[at - 1].epoch > epoch;
          at = slice->changes[at - 1].older) {
         if (slice->entries[at - 1].from > number)
@@ -203,19 +203,32 @@ static void add_changed_keys(struct reading *reading, const struct slice *slice,
     }
 }
 
+void windows_sum_key(struct windows *windows, const struct slice *slice, struct bytes key,
+    uint64_t hash, uint16_t number)
+{
+    for (int64_t slot = slice_first_of_key(slice, key, hash);
+         slot >= 0 && slice->entries[slot].from <= number; slot = slice_next_of_key(slice, slot)) {
+        struct window_value value = slice_value(slice, (uint32_t)slot);
+        window_sum_add(&windows->sum, slice->start, &value);
+    }
+}
+
 /* ---- merging accumulators -------------------------------------------------------------------- */
 
 /* Merge the accumulators of a row and append the result to rows->accs. */
 static void merge_parts(struct reading *reading, struct window_row *row, struct part_list *list)
 {
     struct window_rows *rows = reading->rows;
-    struct out *merged = &reading->windows->merged;
+    struct window_sum *sum = &reading->windows->sum;
+    window_sum_begin(sum);
     for (uint32_t at = list->first; at; at = reading->parts[at - 1].next) {
         const struct part *part = &reading->parts[at - 1];
-        if (window_acc_merge(reading->windows->base.decl, merged, at == list->first,
-                slice_acc(&part->slice->entries[part->slot])))
-            rows->failed = true;
+        struct window_value value = slice_value(part->slice, part->slot);
+        window_sum_add(sum, part->slice->start, &value);
     }
+    (void)window_sum_end(sum);
+    rows->failed |= sum->failed;
+    const struct bytes *merged = &sum->value.acc;
     list->merged_at = rows->accs.len;
     row->acc = bytes_of(NULL, merged->len);
     size_t size = merged->len + ACC_ALIGNMENT - merged->len % ACC_ALIGNMENT;
@@ -249,10 +262,14 @@ static int compare_by_key(const void *left, const void *right)
     return bytes_compare(bytes_of(a->key, a->key_len), bytes_of(b->key, b->key_len));
 }
 
+int windows_compare_top(const struct window_row *a, const struct window_row *b)
+{
+    return a->num != b->num ? (a->num < b->num) - (a->num > b->num) : compare_by_key(a, b);
+}
+
 static int compare_by_number(const void *left, const void *right)
 {
-    const struct window_row *a = left, *b = right;
-    return a->num != b->num ? (a->num < b->num) - (a->num > b->num) : compare_by_key(a, b);
+    return windows_compare_top(left, right);
 }
 
 /* Restore the order of the heap below index `at`. The root of the heap is the row
@@ -301,9 +318,7 @@ static void remove_zeros(struct window_rows *rows)
     rows->count = kept;
 }
 
-/* Sort the rows, and remove those that are not to be reported. Returns whether there were more than
- * `top` rows. */
-static bool sort_rows(const struct windows *windows, struct window_rows *rows)
+bool windows_sort_rows(const struct windows *windows, struct window_rows *rows)
 {
     uint32_t top = windows->base.spec.top;
     /* A count that was reported early must also be reported when it has become 0. */
@@ -343,8 +358,14 @@ static void read_values(struct reading *reading)
     reading->unique = all && has_unique_keys(reading);
     if (all && !reading->unique)
         index_rows(reading->rows, windows->usual_rows);
-    for (size_t i = reading->slice; i < reading->slice_end; i++)
-        add_slice(reading, windows->live[i]);
+    for (size_t i = reading->slice; i < reading->slice_end;) {
+        struct window_block *block = windows_block_at(windows, i, reading->end);
+        size_t keys = all ? SIZE_MAX : reading->rows->count;
+        const struct slice *summary =
+            block ? windows_block_summary(windows, block, i, reading->end, keys) : NULL;
+        add_slice(reading, summary ? summary : windows->live[i]);
+        i += summary ? block->slices : 1;
+    }
     if (all)
         windows->usual_rows = reading->rows->count;
     if (windows->accs)
@@ -354,10 +375,15 @@ static void read_values(struct reading *reading)
 /* Read the keys that have changed after the given epoch, and those that have a row already. */
 static void read_changed_values(struct reading *reading, uint64_t epoch)
 {
-    const struct windows *windows = reading->windows;
+    struct windows *windows = reading->windows;
     reading->unique = has_unique_keys(reading);
-    for (size_t i = reading->slice; i < reading->slice_end; i++)
-        add_changed_keys(reading, windows->live[i], epoch);
+    for (size_t i = reading->slice; i < reading->slice_end;) {
+        const struct window_block *block = windows_block_at(windows, i, reading->end);
+        if (block && block->epoch <= epoch)
+            i += block->slices;
+        else
+            add_changed_keys(reading, windows->live[i++], epoch);
+    }
     if (!reading->unique) {
         reading->only_found = true;
         read_values(reading);
@@ -366,26 +392,30 @@ static void read_changed_values(struct reading *reading, uint64_t epoch)
     }
 }
 
+/* Create the row of a key that the window has. */
+static void add_key(struct reading *reading, struct bytes key)
+{
+    uint64_t hash = XXH3_64bits(key.data, key.len);
+    for (size_t i = reading->slice_end; i-- > reading->slice;) {
+        const struct slice *slice = reading->windows->live[i];
+        int64_t slot = slice_first_of_key(slice, key, hash);
+        if (slot >= 0) {
+            (void)get_row(reading, slice, &slice->entries[slot]);
+            return;
+        }
+    }
+}
+
 /* Compute the top keys of a window from its previous top list and the keys changed since. Returns
  * false if all keys must be read instead: see window_top.c. */
 static bool read_known_top(struct reading *reading, const struct window_top *top, bool *ret_more)
 {
     struct window_rows *rows = reading->rows;
-    for (uint32_t i = 0; i < top->count; i++) {
-        const struct slice *slice = top->rows[i].slice;
-        (void)get_row(reading, slice, &slice->entries[top->rows[i].slot]);
-    }
+    for (uint32_t i = 0; i < top->count; i++)
+        add_key(reading, top->keys[i]);
     read_changed_values(reading, top->epoch);
-    *ret_more = sort_rows(reading->windows, rows) || !top->complete;
-    if (top->complete)
-        return true;
-    const struct slice_place *last = &top->rows[top->count - 1];
-    struct bytes key = slice_key(last->slice, &last->slice->entries[last->slot]);
-    const struct window_row last_row = {
-        .key = key.data, .key_len = (uint32_t)key.len, .num = top->last_number
-    };
-    return rows->count == top->count &&
-           compare_by_number(&rows->rows[rows->count - 1], &last_row) <= 0;
+    *ret_more = windows_sort_rows(reading->windows, rows) || !top->complete;
+    return windows_top_is_enough(top, rows);
 }
 
 static void read_top(struct reading *reading)
@@ -396,7 +426,7 @@ static void read_top(struct reading *reading)
     if (!report || !report->top || !read_known_top(reading, report->top, &more)) {
         begin_reading(reading);
         read_values(reading);
-        more = sort_rows(windows, reading->rows);
+        more = windows_sort_rows(windows, reading->rows);
     }
     windows_keep_top(windows, reading->end, reading->rows, !more);
 }
@@ -425,7 +455,7 @@ void windows_read(
             read_changed_values(&reading, report ? report->epoch : 0);
         else
             read_values(&reading);
-        (void)sort_rows(windows, ret);
+        (void)windows_sort_rows(windows, ret);
     }
     mem_free(reading.parts);
     mem_free(reading.lists);

@@ -226,6 +226,7 @@ bool windows_has_unreported(const struct window_store *store)
 void windows_mark_unreported(struct window_store *store)
 {
     struct windows *windows = windows_of(store);
+    windows_drop_blocks(windows, INT64_MIN, INT64_MAX);
     for (size_t i = 0; windows->early && i < windows->count; i++) {
         for (size_t j = 0; j < windows->live[i]->count; j++)
             windows_note_change(windows, windows->live[i], (uint32_t)j);

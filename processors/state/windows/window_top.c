@@ -6,22 +6,19 @@
  * made from the previous one and the keys that have changed since. All keys must be read only if
  * numbers have decreased so that the new list's last row sorts after the previous list's last row.
  */
+#include <string.h>
+
 #include "processors/state/windows/windows.h"
 #include "protocol/base/mem.h"
 
 /* Longer lists are not kept. */
 enum { TOP_KEPT_MAX = 1000 };
 
-static size_t top_bytes(uint32_t count)
-{
-    return sizeof(struct window_top) + count * sizeof(struct slice_place);
-}
-
 void windows_drop_top(struct windows *windows, struct window_report *report)
 {
     if (!report->top)
         return;
-    windows->base.store.bytes -= top_bytes(report->top->count);
+    windows->base.store.bytes -= report->top->bytes;
     mem_free(report->top);
     report->top = NULL;
 }
@@ -36,20 +33,16 @@ static void undo_keep(struct undo_entry *undo)
 
 static const struct undo_kind keep_kind = { undo_keep, NULL };
 
-/* Find an entry of the window that has the key of a row. */
-static struct slice_place find_place(
-    const struct windows *windows, int64_t end, const struct window_row *row)
+bool windows_top_is_enough(const struct window_top *top, const struct window_rows *rows)
 {
-    struct bytes key = bytes_of(row->key, row->key_len);
-    size_t i = windows_find_slice(windows, end - windows->base.spec.size_ms);
-    for (;; i++) {
-        struct slice *slice = windows->live[i];
-        int64_t slot = slice_find(slice, key, row->hash, 0);
-        if (slot < 0)
-            slot = slice_next_partial(slice, key, row->hash, 0);
-        if (slot >= 0)
-            return (struct slice_place){ slice, (uint32_t)slot };
-    }
+    if (top->complete)
+        return true;
+    struct bytes key = top->keys[top->count - 1];
+    const struct window_row last = {
+        .key = key.data, .key_len = (uint32_t)key.len, .num = top->last_number
+    };
+    return rows->count == top->count &&
+           windows_compare_top(&rows->rows[rows->count - 1], &last) <= 0;
 }
 
 void windows_keep_top(
@@ -60,16 +53,24 @@ void windows_keep_top(
     if (rows->count > TOP_KEPT_MAX)
         return;
     uint32_t count = (uint32_t)rows->count;
-    struct window_top *top = mem_alloc(top_bytes(count));
+    size_t bytes = sizeof(struct window_top) + count * sizeof(struct bytes);
+    for (uint32_t i = 0; i < count; i++)
+        bytes += rows->rows[i].key_len;
+    struct window_top *top = mem_alloc(bytes);
     *top = (struct window_top){
         .epoch = windows->read_epoch,
+        .bytes = bytes,
         .last_number = count ? rows->rows[count - 1].num : 0,
         .complete = complete,
         .count = count,
     };
-    for (uint32_t i = 0; i < count; i++)
-        top->rows[i] = find_place(windows, end, &rows->rows[i]);
-    windows->base.store.bytes += top_bytes(count);
+    uint8_t *to = (uint8_t *)&top->keys[count];
+    for (uint32_t i = 0; i < count; i++) {
+        const struct window_row *row = &rows->rows[i];
+        top->keys[i] = bytes_of(memcpy(to, row->key, row->key_len), row->key_len);
+        to += row->key_len;
+    }
+    windows->base.store.bytes += bytes;
     report->top = top;
     undo_log_add(windows->base.store.undo_log, &keep_kind, windows,
         (union undo_value){ .number = end }, (union undo_value){ 0 });

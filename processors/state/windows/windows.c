@@ -50,6 +50,11 @@ int64_t windows_last_end(const struct windows *windows, int64_t time)
     return windows_round_down(windows, time, spec->step_ms) + spec->size_ms;
 }
 
+uint16_t windows_number(const struct windows *windows, int64_t end, int64_t slice_start)
+{
+    return (uint16_t)((end - windows_first_end(windows, slice_start)) / windows->base.spec.step_ms);
+}
+
 /* ---- slices of open windows ------------------------------------------------------------------ */
 
 size_t windows_find_slice(const struct windows *windows, int64_t start)
@@ -75,6 +80,7 @@ void windows_count_bytes(struct windows *windows, struct slice *slice)
 static void insert_slice(struct windows *windows, struct slice *slice)
 {
     size_t at = windows_find_slice(windows, slice->start);
+    windows_drop_blocks(windows, slice->start, slice->start);
     mem_grow(windows->live, &windows->capacity, windows->count + 1);
     memmove(&windows->live[at + 1], &windows->live[at], (windows->count - at) * sizeof(slice));
     windows->live[at] = slice;
@@ -113,6 +119,8 @@ static void undo_change(struct slice *slice, int64_t change)
 {
     struct windows *windows = slice->owner;
     uint32_t slot = (uint32_t)(change >> CHANGE_BITS);
+    if (slice->in_block)
+        windows_drop_blocks(windows, slice->start, slice->start);
     if (change & CHANGE_FIRST)
         windows_undo_dirty(windows);
     if (change & CHANGE_CREATED) {
@@ -131,6 +139,8 @@ static void keep_change(
     undo_log_add(windows->base.store.undo_log, kind, slice, (union undo_value){ .number = change },
         (union undo_value){ .number = old });
     windows_note_dirty(windows, slice, slot);
+    if (slice->in_block)
+        windows_drop_blocks(windows, slice->start, slice->start);
     if (windows->early)
         windows_note_change(windows, slice, slot);
 }
@@ -348,6 +358,7 @@ static void close_until(struct windows *windows, int64_t end)
         dropped++;
     if (!dropped)
         return;
+    windows_drop_blocks(windows, INT64_MIN, windows->live[dropped - 1]->start);
     for (size_t i = 0; i < dropped; i++) {
         struct slice *slice = windows->live[i];
         slice->dropped = true;
@@ -380,15 +391,18 @@ static void advance(struct window_store *store, int64_t watermark)
 static void destroy(struct state_store *store)
 {
     struct windows *windows = container_of(store, struct windows, base.store);
+    windows_drop_blocks(windows, INT64_MIN, INT64_MAX);
     for (size_t i = 0; i < windows->count; i++)
         slice_destroy(windows->live[i]);
     for (size_t i = 0; i < windows->report_count; i++)
         windows_drop_top(windows, &windows->reports[i]);
     mem_free(windows->live);
+    mem_free(windows->blocks);
     mem_free(windows->dirty);
     mem_free(windows->reports);
     mem_free(windows->pending);
     out_done(&windows->merged);
+    window_sum_done(&windows->sum);
     out_done(&windows->old_accs);
     mem_free(windows);
 }
@@ -440,5 +454,6 @@ struct window_store *windows_create(
         .clock = REPORT_CLOCK_NEW,
         .pending_closed_end = WINDOWS_NONE_CLOSED,
     };
+    window_sum_init(&windows->sum, decl, windows_block_ms(spec), spec->offset_ms);
     return &windows->base;
 }

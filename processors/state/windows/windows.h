@@ -17,6 +17,7 @@
  *     slice.c               the values of all keys in one slice
  *     windows.c             adds records, closes windows
  *     window_read.c         combines the slices of a window
+ *     window_blocks.c       summaries of several slices, for windows with many steps
  *     window_report.c       which windows and keys have changed since their last early result
  *     window_top.c          remembers the lists of early results with `top`
  *     window_changelog.c    writes and restores the changelog
@@ -41,10 +42,11 @@ struct slice_place {
 /* The rows of the last early result of a window with `top`. See window_top.c. */
 struct window_top {
     uint64_t epoch;      /* the list includes all changes up to this epoch */
+    size_t bytes;        /* size of this struct with the keys */
     int64_t last_number; /* the number in the last row */
     bool complete;       /* the window had no other rows */
     uint32_t count;
-    struct slice_place rows[]; /* for each row, a slice entry with its key */
+    struct bytes keys[]; /* of the rows; their bytes follow */
 };
 
 /* An open window for which an early result was read. */
@@ -52,6 +54,16 @@ struct window_report {
     int64_t end;
     uint64_t epoch;         /* all changes up to this epoch were reported */
     struct window_top *top; /* or NULL */
+};
+
+/* A block of slices, none of which has changed since this was made. See window_blocks.c. */
+struct window_block {
+    int64_t start;
+    size_t slices;         /* how many it has */
+    uint64_t epoch;        /* of their last change */
+    int64_t cost;          /* of building the summary, less the lookups that it would have saved */
+    struct slice *summary; /* the combined values of each key; NULL: not built */
+    int64_t first_end;     /* the summary is valid for windows that end here or later */
 };
 
 struct windows {
@@ -63,7 +75,11 @@ struct windows {
     struct slice *recent; /* the slice that was used last, or NULL */
     size_t usual_rows;    /* number of keys in the last window that was read completely */
     struct out merged;    /* memory for merging two accumulators */
-    struct out old_accs;  /* previous accumulators for the undo log, as a stack */
+    struct window_sum sum;
+    struct out old_accs; /* previous accumulators for the undo log, as a stack */
+
+    struct window_block *blocks; /* ordered by start */
+    size_t block_count, block_capacity;
 
     /* Changelog. */
     struct slice_place *dirty; /* in the order of first change */
@@ -96,6 +112,8 @@ int64_t windows_round_down(const struct windows *windows, int64_t time, int64_t 
 /* Return the end of the first window, or of the last window, that contains `time`. */
 int64_t windows_first_end(const struct windows *windows, int64_t time);
 int64_t windows_last_end(const struct windows *windows, int64_t time);
+/* Return the number of the window that ends at `end`, among those that contain a slice. */
+uint16_t windows_number(const struct windows *windows, int64_t end, int64_t slice_start);
 /* Return the index of the first slice in `live` that starts at `start` or later. */
 size_t windows_find_slice(const struct windows *windows, int64_t start);
 /* Return the slice that contains the time. If it does not exist, create it; `log_offset` is then
@@ -109,6 +127,29 @@ void windows_count_bytes(struct windows *windows, struct slice *slice);
 /* See struct window_ops. */
 void windows_read(
     struct window_store *store, const struct window_id *id, bool early, struct window_rows *ret);
+/* Add to windows->sum the values that a slice has for a key, as far as they count in the window
+ * with this number. */
+void windows_sum_key(struct windows *windows, const struct slice *slice, struct bytes key,
+    uint64_t hash, uint16_t number);
+/* Sort the rows, and remove those that are not to be reported. Returns whether there were more than
+ * `top` rows. */
+bool windows_sort_rows(const struct windows *windows, struct window_rows *rows);
+/* Compare two rows in the order of a list with `top`. */
+int windows_compare_top(const struct window_row *a, const struct window_row *b);
+
+/* ---- window_blocks.c ------------------------------------------------------------------------- */
+
+/* Return the length of a block; 0 if the windows have too few steps to need blocks. */
+int64_t windows_block_ms(const struct window_spec *spec);
+/* Return the block whose first slice is live[at], if the window that ends at `end` contains all of
+ * the block; otherwise NULL. The pointer is valid until the next call. */
+struct window_block *windows_block_at(struct windows *windows, size_t at, int64_t end);
+/* Return the summary of the block whose first slice is live[at], or NULL if its slices must be read.
+ * The caller wants the values of `keys` keys in the window that ends at `end`; SIZE_MAX: of all. */
+const struct slice *windows_block_summary(
+    struct windows *windows, struct window_block *block, size_t at, int64_t end, size_t keys);
+/* Forget the blocks that contain any time from `from` to `to`. */
+void windows_drop_blocks(struct windows *windows, int64_t from, int64_t to);
 
 /* ---- window_report.c ------------------------------------------------------------------------- */
 
@@ -135,6 +176,9 @@ void windows_mark_unreported(struct window_store *store);
  * window has no other rows. */
 void windows_keep_top(
     struct windows *windows, int64_t end, const struct window_rows *rows, bool complete);
+/* Return whether sorted rows, made of a list's keys and those that have changed since, are certain
+ * to be the new list. */
+bool windows_top_is_enough(const struct window_top *top, const struct window_rows *rows);
 void windows_drop_top(struct windows *windows, struct window_report *report);
 
 /* ---- window_changelog.c ---------------------------------------------------------------------- */
@@ -165,5 +209,8 @@ int64_t windows_changelog_start(const struct state_store *store);
 /* ---- window_query.c -------------------------------------------------------------------------- */
 
 void windows_query(struct state_store *store, struct store_read *read);
+/* Pass windows->sum to a query, as the row of a key in the window that ends at `end`. */
+void windows_return_sum(
+    struct windows *windows, int64_t end, struct bytes key, struct store_read *read);
 
 #endif

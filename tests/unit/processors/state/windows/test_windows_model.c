@@ -350,7 +350,7 @@ static void advance(struct world *world)
     EXPECT(world, world->store->ops->boundary(world->store) == (closes < next ? closes : next));
 }
 
-static struct window_spec random_spec(struct random *random, bool top)
+static struct window_spec random_spec(struct random *random, bool top, bool many_steps)
 {
     static const int64_t sizes[][2] = { { 60, 10 }, { 10, 10 }, { 50, 20 }, { 7, 3 }, { 1, 1 },
         { WINDOW_ALL_MS, WINDOW_ALL_MS } };
@@ -363,6 +363,11 @@ static struct window_spec random_spec(struct random *random, bool top)
         .kind = sizes[shape][0] == WINDOW_ALL_MS ? MR_WIN_ALL : MR_WIN_HOP,
         .emit = (uint16_t)random_below(random, 3),
     };
+    if (many_steps) {
+        spec.kind = MR_WIN_HOP;
+        spec.step_ms = 6;
+        spec.size_ms = 66 * spec.step_ms;
+    }
     if (spec.kind == MR_WIN_HOP && random_chance(random, 1, 2))
         spec.offset_ms = random_between(random, 0, spec.step_ms - 1);
     if (spec.emit == MR_EMIT_EVERY)
@@ -394,7 +399,7 @@ static void run(struct world *world, uint64_t seed, uint16_t kind)
     world->random = random_seeded(seed);
     memset(model, 0, sizeof(*model));
     model->kind = kind;
-    model->spec = random_spec(&world->random, kind != MR_STORE_WINDOW);
+    model->spec = random_spec(&world->random, kind != MR_STORE_WINDOW, seed % 25 == 0);
     model->now.watermark = model->now.closed_end = model->now.next_report = TASK_NO_TIME;
     model->committed = model->now;
     world->decl = (mr_store_decl){ .size = sizeof(mr_store_decl), .kind = kind, .merge = merge };

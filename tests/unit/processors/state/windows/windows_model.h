@@ -133,10 +133,30 @@ static void add_number(uint16_t kind, struct value *to, int64_t number)
     to->held = true;
 }
 
-/* Return the value of a key in a window: merge each group of records, and then the groups. */
+static void add_value(
+    const struct windows_model *model, struct value *to, const struct value *value)
+{
+    if (!value->held)
+        return;
+    if (model->kind == MR_STORE_WINDOW)
+        merge_value(to, bytes_of(value->acc, value->acc_len));
+    else
+        add_number(model->kind, to, value->number);
+    to->home = value->home;
+}
+
+/* Return the block of a group. With 64 to 255 steps, a block has 8 steps. The slices of such a window
+ * must be as wide as its step. */
+static int64_t block_of(const struct window_spec *spec, int64_t group)
+{
+    return spec->size_ms / spec->step_ms < 64 ? 0 : (group / VIEWS + 7) / 8;
+}
+
+/* Return the value of a key in a window: merge each group of records, then the groups of each
+ * block, and then the blocks. */
 static struct value value_of(const struct windows_model *model, int64_t end, unsigned key)
 {
-    struct value value = { 0 };
+    struct value value = { 0 }, block = { 0 };
     for (int64_t done = -1;;) {
         int64_t group = INT64_MAX;
         struct value merged = { 0 };
@@ -152,13 +172,13 @@ static struct value value_of(const struct windows_model *model, int64_t end, uns
             else
                 add_number(model->kind, &merged, add->number);
         }
+        if (group == INT64_MAX || block_of(&model->spec, group) != block_of(&model->spec, done)) {
+            add_value(model, &value, &block);
+            block = (struct value){ 0 };
+        }
         if (group == INT64_MAX)
             return value;
-        if (model->kind == MR_STORE_WINDOW)
-            merge_value(&value, bytes_of(merged.acc, merged.acc_len));
-        else
-            add_number(model->kind, &value, merged.number);
-        value.home = merged.home;
+        add_value(model, &block, &merged);
         done = group;
     }
 }
