@@ -1,12 +1,25 @@
 /* emit.c - passes the rows of a window to the plugin. */
 #include "processors/task/step.h"
 
+/* Return the row that is `index` rows after those that the plugin has processed. */
+static const struct window_row *next_row(const struct task *task, uint32_t index)
+{
+    return &task->rows.rows[task->emission.rows_done - task->rows.first + index];
+}
+
+/* Return how many of the rows that were read the plugin has yet to process. */
+static uint64_t rows_left(const struct task *task)
+{
+    uint64_t end = task->rows.first + task->rows.count;
+    return end > task->emission.rows_done ? end - task->emission.rows_done : 0;
+}
+
 /* Set up the next `count` rows of the window for the plugin. */
 static void prepare_rows(struct task *task, uint32_t count)
 {
     const struct task_emission *emission = &task->emission;
     for (uint32_t i = 0; i < count; i++) {
-        const struct window_row *row = &task->rows.rows[emission->rows_done + i];
+        const struct window_row *row = next_row(task, i);
         task->row_array[i] = (mr_row){
             .key = { (const char *)row->key, row->key_len },
             .value = { (const char *)row->acc.data, row->acc.len },
@@ -18,7 +31,7 @@ static void prepare_rows(struct task *task, uint32_t count)
         .size = sizeof(mr_rows),
         .n = count,
         .flags = (emission->rows_done == 0 ? MR_ROWS_FIRST : 0u) |
-                 (emission->rows_done + count == task->rows.count ? MR_ROWS_LAST : 0u),
+                 (count == rows_left(task) && !task->rows.more ? MR_ROWS_LAST : 0u),
         .rows = task->row_array,
         .first = emission->rows_done,
     };
@@ -29,7 +42,7 @@ void task_note_row(struct task *task)
     task->record_home = 0;
     if (task->current == 0 || task->current > task->call_max)
         return;
-    const struct window_row *row = &task->rows.rows[task->emission.rows_done + task->current - 1];
+    const struct window_row *row = next_row(task, task->current - 1);
     task->call_key = bytes_of(row->key, row->key_len);
     task->call_home = row->home;
 }
@@ -68,7 +81,7 @@ enum step_result task_judge_rows(struct task *task, int verdict, uint16_t store)
 static enum step_result call_window(struct task *task)
 {
     struct task_emission *emission = &task->emission;
-    uint64_t left = task->rows.count - emission->rows_done;
+    uint64_t left = rows_left(task);
     task_enter(task, CALL_WINDOW);
     bool all = task->stores[emission->store].windows->spec.kind == MR_WIN_ALL;
     task->call_time = all ? task->watermark : emission->id.end - 1;
@@ -93,23 +106,33 @@ static enum step_result call_window(struct task *task)
     return task_renew_instance(task, result);
 }
 
+/* Read the next rows of the window, unless task->rows has them. */
+static void read_rows(struct task *task)
+{
+    struct task_emission *emission = &task->emission;
+    struct window_store *windows = task->stores[emission->store].windows;
+    if (emission->loaded && emission->evictions == windows->evictions &&
+        (rows_left(task) || !task->rows.more))
+        return;
+    task->rows.first = 0;
+    task->rows.more = false;
+    emission->id.rows_done = emission->rows_done;
+    windows->ops->read(windows, &emission->id, emission->early, &task->rows);
+    emission->loaded = true;
+    emission->evictions = windows->evictions;
+}
+
 enum step_result task_emit_rows(struct task *task)
 {
     struct task_emission *emission = &task->emission;
     struct window_store *windows = task->stores[emission->store].windows;
-    if (!emission->loaded)
-        windows->ops->read(windows, &emission->id, emission->early, &task->rows);
-    emission->loaded = true;
-    if (task->rows.failed)
-        return task_fail(task, "`merge` of store '%s' has failed",
-            task->stores[emission->store].spec->decl->name);
-    while (emission->rows_done < task->rows.count) {
-        if (task_is_full(task)) {
-            if (emission->rows_done == 0) /* the next step chooses the window again */
-                *emission = (struct task_emission){ 0 };
-            return STEP_FULL;
-        }
-        enum step_result result = call_window(task);
+    for (read_rows(task); task->rows.failed || rows_left(task); read_rows(task)) {
+        if (task->rows.failed)
+            return task_fail(task, "`merge` of store '%s' has failed",
+                task->stores[emission->store].spec->decl->name);
+        enum step_result result = task_is_full(task) ? STEP_FULL : call_window(task);
+        if (result == STEP_FULL && emission->rows_done == 0)
+            *emission = (struct task_emission){ 0 }; /* the next step chooses the window again */
         if (result != STEP_OK)
             return result;
     }

@@ -151,6 +151,7 @@ struct task {
         uint16_t store;
         struct window_id id;
         uint64_t rows_done;
+        uint64_t evictions; /* of the store, when `rows` was filled */
     } emission, rollback_emission;
     struct window_rows rows;
 

@@ -141,6 +141,7 @@ unit_tests = {
   'processors/state/tables/timers': [processors_dep],
   'processors/state/windows/sessions': [processors_dep],
   'processors/state/windows/slides': [processors_dep],
+  'processors/state/windows/window_spill': [processors_dep],
   'processors/state/windows/windows': [processors_dep],
   'processors/state/windows/windows_model': [processors_dep],
   'processors/task/input_reader': [processors_dep],

@@ -28,6 +28,7 @@ ORDER = {
                    "driver", "engine"],
     "processors/include": ["millrace"],
     "processors/state": ["disk", ".", "tables", "windows"],
+    "processors/state/windows": [". spill"],
     "processors/sql": ["time", "language", "functions", "rows", "catalog", "live", "adhoc", "session"],
     "processors/isolation": [". statements"],
     "processors/sql/language": [". parse bind"],

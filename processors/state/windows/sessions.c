@@ -13,36 +13,14 @@
 #include "processors/state/windows/sessions.h"
 
 #include <errno.h>
-#include <xxhash.h>
 
 #include "processors/state/store_read.h"
-#include "processors/state/tables/key_queue.h"
-#include "processors/state/tables/kv_table.h"
-#include "processors/state/tables/row_queue.h"
-#include "processors/state/windows/report_clock.h"
-#include "processors/state/windows/session_list.h"
+#include "processors/state/windows/session_store.h"
+#include "processors/state/windows/spill/key_spill.h"
 #include "processors/state/windows/window_value.h"
 #include "protocol/base/mem.h"
 
 enum { NEAR_SHARE = 64 }; /* see ops_boundary */
-
-struct sessions {
-    struct window_store base; /* must be the first member */
-    struct kv_table rows;
-    struct key_queue queue;
-    int64_t newest; /* the greatest partition time that `add` has seen */
-
-    struct row_queue unreported; /* the time of an item is a hash of the row's key */
-    struct report_clock clock;
-
-    struct out list; /* the next value of a row */
-    struct out acc;  /* the accumulator of the session that a record joins */
-};
-
-static struct sessions *sessions_of(struct window_store *store)
-{
-    return container_of(store, struct sessions, base);
-}
 
 static int64_t closing_time(const struct sessions *sessions, const struct window_session *session)
 {
@@ -55,7 +33,8 @@ static void update_bytes(struct sessions *sessions)
 {
     sessions->base.store.dirty_bytes = sessions->rows.store.dirty_bytes;
     sessions->base.store.bytes = sessions->rows.store.bytes + key_queue_bytes(&sessions->queue) +
-                                 row_queue_bytes(&sessions->unreported);
+                                 row_queue_bytes(&sessions->unreported) +
+                                 key_spill_bytes(sessions->spill);
 }
 
 /* Find the first session of a key: see key_queue.h. */
@@ -94,8 +73,16 @@ static int put_next_value(struct sessions *sessions, const struct store_row *row
 
 static void queue_unreported(struct sessions *sessions, struct bytes key)
 {
-    int64_t order = (int64_t)(XXH3_64bits(key.data, key.len) >> 1);
-    row_queue_add(&sessions->unreported, kv_table_handle(&sessions->rows, key), order);
+    row_queue_add(
+        &sessions->unreported, kv_table_handle(&sessions->rows, key), key_spill_order(key));
+}
+
+void sessions_queue_key(struct sessions *sessions, struct bytes key, struct bytes list)
+{
+    key_queue_add(&sessions->queue, kv_table_handle(&sessions->rows, key));
+    if (sessions->base.spec.emit != MR_EMIT_FINAL && session_list_has_changes(list))
+        queue_unreported(sessions, key);
+    update_bytes(sessions);
 }
 
 /* Return whether the key has a single session, and the record changes only its aggregate and
@@ -137,6 +124,8 @@ static int ops_add(struct window_store *store, const struct window_add *add)
         sessions->newest = add->partition_time;
     struct kv_slot *slot;
     struct bytes list = kv_table_find(&sessions->rows, add->key, &slot);
+    if (!list.data && sessions->spill && key_spill_take(sessions->spill, add->key, false))
+        list = kv_table_find(&sessions->rows, add->key, &slot);
     if (!add->old && only_grows(sessions, list, add))
         return grow(sessions, slot, list, add);
     int r = session_list_add(store, list, add, &sessions->acc, &sessions->list);
@@ -184,7 +173,7 @@ static bool ops_due(struct window_store *store, int64_t watermark, struct window
     struct key_window window;
     struct store_row row;
     (void)is_report_due(sessions, watermark);
-    if (!key_queue_due(&sessions->queue, watermark, &window) ||
+    if (!key_spill_find_due(sessions->spill, &sessions->queue, watermark, &window) ||
         !kv_table_row(&sessions->rows, window.handle, &row))
         return false;
     const struct window_session *first = session_first(row.value);
@@ -228,7 +217,8 @@ static int64_t ops_boundary(struct window_store *store)
     /* This runs after each record, so leave queue items alone whose time is still far away: their
      * sessions may grow again before then. */
     int64_t near = (store->spec.size_ms + store->spec.grace_ms) / NEAR_SHARE;
-    int64_t closing = key_queue_next(&sessions->queue, sessions->newest + near);
+    int64_t closing =
+        key_spill_next_due(sessions->spill, &sessions->queue, sessions->newest + near);
     int64_t report = report_clock_next(&sessions->clock, store);
     return report < closing ? report : closing;
 }
@@ -236,10 +226,11 @@ static int64_t ops_boundary(struct window_store *store)
 static int64_t ops_next_due(struct window_store *store)
 {
     struct sessions *sessions = sessions_of(store);
-    int64_t closing = key_queue_next(&sessions->queue, INT64_MAX);
-    int64_t report = row_queue_first(&sessions->unreported)
-                         ? report_clock_next(&sessions->clock, store)
-                         : INT64_MAX;
+    int64_t closing = key_spill_next_due(sessions->spill, &sessions->queue, INT64_MAX);
+    int64_t report =
+        row_queue_first(&sessions->unreported) || key_spill_has_unreported(sessions->spill)
+            ? report_clock_next(&sessions->clock, store)
+            : INT64_MAX;
     return report != TASK_NO_TIME && report < closing ? report : closing;
 }
 
@@ -282,7 +273,10 @@ static bool ops_changed(struct window_store *store, int64_t watermark, struct wi
     struct sessions *sessions = sessions_of(store);
     if (!is_report_due(sessions, watermark))
         return false;
-    if (find_unreported(sessions, ret))
+    bool found = find_unreported(sessions, ret);
+    while (key_spill_take_unreported(sessions->spill, &sessions->unreported))
+        found = find_unreported(sessions, ret);
+    if (found)
         return true;
     if (store->spec.emit == MR_EMIT_EVERY)
         report_clock_end_round(
@@ -350,12 +344,33 @@ static struct sessions *of_store(struct state_store *store)
     return container_of(store, struct sessions, base.store);
 }
 
-static void ops_destroy(struct state_store *store)
+static void init_keys(struct sessions *sessions)
 {
-    struct sessions *sessions = of_store(store);
+    kv_table_init(&sessions->rows, sessions->base.store.undo_log);
+    sessions->queue = (struct key_queue){
+        .store = &sessions->base.store, .find = find_window, .prefetch = prefetch_window
+    };
+    update_bytes(sessions);
+}
+
+static void free_keys(struct sessions *sessions)
+{
     kv_table_done(&sessions->rows);
     key_queue_done(&sessions->queue);
     row_queue_done(&sessions->unreported);
+}
+
+void sessions_drop_keys(struct sessions *sessions)
+{
+    free_keys(sessions);
+    init_keys(sessions);
+}
+
+static void ops_destroy(struct state_store *store)
+{
+    struct sessions *sessions = of_store(store);
+    free_keys(sessions);
+    key_spill_destroy(sessions->spill);
     out_done(&sessions->list);
     out_done(&sessions->acc);
     mem_free(sessions);
@@ -365,6 +380,8 @@ static void ops_each_change(struct state_store *store, store_row_fn *each, void 
 {
     struct state_store *rows = &of_store(store)->rows.store;
     rows->log_next = store->log_next;
+    if (of_store(store)->spill)
+        sessions_log_spilled(of_store(store), each, context);
     rows->ops->each_change(rows, each, context);
 }
 
@@ -372,6 +389,8 @@ static void ops_clear_changes(struct state_store *store)
 {
     struct state_store *rows = &of_store(store)->rows.store;
     rows->ops->clear_changes(rows);
+    if (of_store(store)->spill)
+        of_store(store)->logged_taken = of_store(store)->spill->taken->count;
     update_bytes(of_store(store));
 }
 
@@ -380,26 +399,27 @@ static int ops_restore(struct state_store *store, const struct store_row *row, i
     struct sessions *sessions = of_store(store);
     struct state_store *rows = &sessions->rows.store;
     int r = rows->ops->restore(rows, row, offset);
+    if (r == 0 && sessions->spill && key_spill_take(sessions->spill, row->key, true)) {
+        sessions->logged_taken = sessions->spill->taken->count;
+        update_bytes(sessions);
+    }
     if (r || !row->value.data)
         return r;
     struct bytes list = kv_table_get(&sessions->rows, row->key, 0); /* the copy is aligned */
     if (!session_list_is_valid(list))
         return -EBADMSG;
-    key_queue_add(&sessions->queue, kv_table_handle(&sessions->rows, row->key));
-    if (sessions->base.spec.emit != MR_EMIT_FINAL && session_list_has_changes(list))
-        queue_unreported(sessions, row->key);
-    update_bytes(sessions);
+    sessions_queue_key(sessions, row->key, list);
     return 0;
 }
 
 static int64_t ops_changelog_start(const struct state_store *store)
 {
-    const struct state_store *rows = &((const struct sessions *)store)->rows.store;
-    return rows->ops->changelog_start(rows);
+    const struct sessions *sessions = (const struct sessions *)store;
+    int64_t start = kv_table_changelog_start(&sessions->rows);
+    return start < sessions->stored_from ? start : sessions->stored_from;
 }
 
-/* Pass the open sessions of a key to read->each. */
-static void read_row(struct store_read *read, const struct store_row *row, void *context)
+void sessions_read_row(struct store_read *read, const struct store_row *row, void *context)
 {
     const struct sessions *sessions = context;
     const struct window_session *next = session_first(row->value);
@@ -429,7 +449,10 @@ static void ops_prefetch(const struct state_store *store, const struct bytes *ke
 static void ops_read_rows(struct state_store *store, struct store_read *read)
 {
     struct sessions *sessions = of_store(store);
-    kv_table_query(&sessions->rows, read, read_row, sessions);
+    if (sessions->spill)
+        key_spill_query(sessions->spill, read);
+    else
+        kv_table_query(&sessions->rows, read, sessions_read_row, sessions);
 }
 
 static const struct store_ops store_ops = {
@@ -440,6 +463,9 @@ static const struct store_ops store_ops = {
     .changelog_start = ops_changelog_start,
     .read = ops_read_rows,
     .prefetch = ops_prefetch,
+    .attach = sessions_attach,
+    .flush = sessions_flush,
+    .evict = key_spill_evict,
 };
 
 struct window_store *sessions_create(
@@ -454,10 +480,7 @@ struct window_store *sessions_create(
         .closed_end = WINDOWS_NONE_CLOSED,
     };
     sessions->clock = REPORT_CLOCK_NEW;
-    kv_table_init(&sessions->rows, undo_log);
-    sessions->queue = (struct key_queue){
-        .store = &sessions->base.store, .find = find_window, .prefetch = prefetch_window
-    };
-    update_bytes(sessions);
+    sessions->stored_from = INT64_MAX;
+    init_keys(sessions);
     return &sessions->base;
 }

@@ -19,6 +19,7 @@
 #include <errno.h>
 
 #include "processors/state/windows/slides.h"
+#include "processors/state/windows/spill/key_spill.h"
 #include "protocol/base/mem.h"
 
 enum { POINT = 0, LATE_POINT = 1, CLOSED = 2 };
@@ -71,17 +72,11 @@ void slides_unlog_point(struct slides *slides, int64_t time)
     slides->parts[find_part(slides, time) - 1].points--;
 }
 
-/* Return whether the search for old points has visited all keys. */
-static bool rewrite_is_complete(const struct slides *slides)
-{
-    return slides->rewrite.active && slides->rewrite.place >= slides->keys.place_count;
-}
-
 void slides_log_begin_batch(struct slides *slides)
 {
     int64_t size_ms = slides->base.spec.size_ms, needed_from = slides->needed_from;
     const struct slide_rewrite rewrite = slides->rewrite;
-    bool complete = rewrite_is_complete(slides);
+    bool complete = rewrite.phase == SLIDES_COMPLETE;
     size_t kept = 0;
     for (size_t i = 0; i < slides->part_count; i++) {
         struct slide_part part = slides->parts[i];
@@ -93,7 +88,7 @@ void slides_log_begin_batch(struct slides *slides)
     }
     slides->part_count = kept;
     if (complete)
-        slides->rewrite.active = false;
+        slides->rewrite.phase = SLIDES_IDLE;
 }
 
 static int64_t ops_changelog_start(const struct state_store *store)
@@ -137,6 +132,7 @@ void slides_note_dirty(struct slides *slides, struct slide_key *key, struct slid
 struct writer {
     store_row_fn *each;
     void *context;
+    const struct slides *slides;
     struct out key, value;
 };
 
@@ -188,7 +184,7 @@ static void write_changes(struct writer *writer, const struct slides *slides)
 static void undo_rewrite(struct undo_entry *undo)
 {
     struct slides *slides = undo->object;
-    slides->rewrite.active = undo->a.number;
+    slides->rewrite.phase = (unsigned)undo->a.number;
     slides->rewrite.place = (size_t)undo->b.number;
 }
 
@@ -205,7 +201,7 @@ static void begin_rewrite(struct slides *slides)
     }
     if (log_next - start > limit)
         slides->rewrite = (struct slide_rewrite){
-            .active = true, .log_offset = log_next, .older_than = log_next - limit / 2
+            .phase = SLIDES_IN_MEMORY, .log_offset = log_next, .older_than = log_next - limit / 2
         };
 }
 
@@ -239,22 +235,39 @@ static size_t rewrite_key(
     return bytes;
 }
 
+static void rewrite_taken(void *context, const struct spilled_key *taken)
+{
+    struct writer *writer = context;
+    const struct slide_key *key = slide_keys_find(
+        &writer->slides->keys, taken->key, XXH3_64bits(taken->key.data, taken->key.len));
+    if (key)
+        (void)rewrite_key(writer, writer->slides, key);
+}
+
 static void rewrite_old_points(struct writer *writer, struct slides *slides)
 {
     struct slide_rewrite *rewrite = &slides->rewrite;
     size_t room = slides->base.store.dirty_bytes + REWRITE_BYTES_MIN;
     size_t keys = REWRITE_KEYS_MIN + REWRITE_KEYS_FACTOR * slides->changed_count;
     undo_log_add(slides->base.store.undo_log, &rewrite_kind, slides,
-        (union undo_value){ .number = rewrite->active },
+        (union undo_value){ .number = rewrite->phase },
         (union undo_value){ .number = (int64_t)rewrite->place });
-    if (!rewrite->active)
+    if (rewrite->phase == SLIDES_IDLE)
         begin_rewrite(slides);
-    for (size_t bytes = 0; rewrite->active && keys > 0 && bytes < room; keys--) {
-        if (rewrite->place >= slides->keys.place_count)
-            break;
+    if (rewrite->phase == SLIDES_ON_DISK &&
+        key_spill_rewrite(slides->spill, room, rewrite_taken, writer))
+        rewrite->phase = SLIDES_COMPLETE;
+    if (rewrite->phase != SLIDES_IN_MEMORY)
+        return;
+    for (size_t bytes = 0; rewrite->place < slides->keys.place_count; keys--) {
+        if (keys == 0 || bytes >= room)
+            return;
         const struct slide_key *key = slides->keys.places[rewrite->place++].key;
         bytes += key ? rewrite_key(writer, slides, key) : 0;
     }
+    rewrite->phase = slides->spill ? SLIDES_ON_DISK : SLIDES_COMPLETE;
+    if (slides->spill)
+        key_spill_begin_rewrite(slides->spill);
 }
 
 /* ---- the interface for tasks ----------------------------------------------------------------- */
@@ -262,10 +275,8 @@ static void rewrite_old_points(struct writer *writer, struct slides *slides)
 static void ops_destroy(struct state_store *store)
 {
     struct slides *slides = slides_of(store);
-    slide_keys_done(&slides->keys);
-    key_queue_done(&slides->queue);
-    row_queue_done(&slides->unreported);
-    row_queue_done(&slides->expiring);
+    slides_drop_keys(slides);
+    key_spill_destroy(slides->spill);
     mem_free(slides->changed);
     mem_free(slides->parts);
     mem_free(slides);
@@ -274,7 +285,7 @@ static void ops_destroy(struct state_store *store)
 static void ops_each_change(struct state_store *store, store_row_fn *each, void *context)
 {
     struct slides *slides = slides_of(store);
-    struct writer writer = { .each = each, .context = context };
+    struct writer writer = { .each = each, .context = context, .slides = slides };
     write_changes(&writer, slides);
     if (slides->changed_count)
         rewrite_old_points(&writer, slides);
@@ -363,4 +374,7 @@ const struct store_ops slides_store_ops = {
     .restore = ops_restore,
     .changelog_start = ops_changelog_start,
     .read = slides_query,
+    .attach = slides_attach,
+    .flush = slides_flush,
+    .evict = key_spill_evict,
 };

@@ -7,6 +7,7 @@
 
 #include "processors/state/store_read.h"
 #include "processors/state/windows/slides.h"
+#include "processors/state/windows/spill/key_spill.h"
 
 enum { CURSOR_KEY, CURSOR_TIME, RESULT_EFFORT = 8 };
 
@@ -27,8 +28,7 @@ static void return_result(
     read->each(read, &row);
 }
 
-/* Read the results of a key from the cursor on. Returns false if read->effort is used up. */
-static bool read_results(struct slides *slides, struct slide_key *key, struct store_read *read)
+bool slides_query_key(struct slides *slides, struct slide_key *key, struct store_read *read)
 {
     int64_t from = slides_open_from(slides, key), to = INT64_MAX;
     if (read->time != READ_ALL_TIMES) {
@@ -58,15 +58,19 @@ void slides_query(struct state_store *store, struct store_read *read)
     struct slides *slides = container_of(store, struct slides, base.store);
     const struct slide_keys *keys = &slides->keys;
     uint64_t *at = read->cursor.at;
+    if (slides->spill) {
+        key_spill_query(slides->spill, read);
+        return;
+    }
     if (read->key.data) {
         uint64_t hash = XXH3_64bits(read->key.data, read->key.len);
         struct slide_key *key = slide_keys_find(keys, read->key, hash);
-        read->done = !key || read_results(slides, key, read);
+        read->done = !key || slides_query_key(slides, key, read);
         return;
     }
     for (; at[CURSOR_KEY] < keys->place_count; read->effort--) {
         struct slide_key *key = keys->places[at[CURSOR_KEY]].key;
-        if (read->effort <= 0 || (key && !read_results(slides, key, read)))
+        if (read->effort <= 0 || (key && !slides_query_key(slides, key, read)))
             return;
         read->cursor = (struct state_cursor){ { at[CURSOR_KEY] + 1 } };
     }

@@ -1,5 +1,6 @@
 /* slide_report.c - early results of the store for sliding windows. See slides.h. */
 #include "processors/state/windows/slides.h"
+#include "processors/state/windows/spill/key_spill.h"
 
 void slides_queue_unreported(struct slides *slides, struct slide_key *key, int64_t time)
 {
@@ -22,8 +23,7 @@ void slides_note_results(struct slides *slides, struct slide_key *key, int64_t f
     slides_queue_unreported(slides, key, from);
 }
 
-/* Find the first unreported result of a key. */
-static bool find_change(const struct slides *slides, const struct slide_key *key, int64_t *ret)
+bool slides_find_change(const struct slides *slides, const struct slide_key *key, int64_t *ret)
 {
     const struct slide_series *series = &key->series;
     int64_t from = slides_open_from(slides, key);
@@ -36,21 +36,32 @@ static bool find_change(const struct slides *slides, const struct slide_key *key
     return i < series->count;
 }
 
-bool slides_changed(struct window_store *store, int64_t watermark, struct window_id *ret)
+/* Find the first unreported result of the keys in memory. */
+static bool find_unreported(struct slides *slides, struct window_id *ret)
 {
-    struct slides *slides = container_of(store, struct slides, base);
     const struct due_item *first;
-    if (!report_clock_is_due(&slides->clock, store, store->spec.grace_ms, watermark))
-        return false;
     while ((first = row_queue_first(&slides->unreported))) {
         const struct slide_key *key = slide_keys_get(&slides->keys, first->row);
         int64_t time;
-        if (key && find_change(slides, key, &time)) {
+        if (key && slides_find_change(slides, key, &time)) {
             *ret = slides_window_id(slides, key, time);
             return true;
         }
         row_queue_drop(&slides->unreported);
     }
+    return false;
+}
+
+bool slides_changed(struct window_store *store, int64_t watermark, struct window_id *ret)
+{
+    struct slides *slides = container_of(store, struct slides, base);
+    if (!report_clock_is_due(&slides->clock, store, store->spec.grace_ms, watermark))
+        return false;
+    bool found = find_unreported(slides, ret);
+    while (key_spill_take_unreported(slides->spill, &slides->unreported))
+        found = find_unreported(slides, ret);
+    if (found)
+        return true;
     if (store->spec.emit == MR_EMIT_EVERY)
         report_clock_end_round(
             &slides->clock, store->spec.every_ms, watermark, store->store.undo_log);
@@ -82,12 +93,14 @@ void slides_reported(struct window_store *store, const struct window_id *id)
 bool slides_has_unreported(const struct window_store *store)
 {
     const struct slides *slides = container_of_const(store, struct slides, base);
-    return slides->unreported.valid > 0;
+    return slides->unreported.valid > 0 || key_spill_has_unreported(slides->spill);
 }
 
 void slides_mark_unreported(struct window_store *store)
 {
     struct slides *slides = container_of(store, struct slides, base);
+    if (slides->spill && store->spec.emit != MR_EMIT_FINAL)
+        key_spill_mark_unreported(slides->spill);
     for (size_t i = 0; i < slides->keys.place_count; i++) {
         struct slide_key *key = slides->keys.places[i].key;
         if (key)

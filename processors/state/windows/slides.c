@@ -10,6 +10,7 @@
 #include <errno.h>
 #include <xxhash.h>
 
+#include "processors/state/windows/spill/key_spill.h"
 #include "protocol/base/mem.h"
 
 enum { PARTS = 16 };
@@ -34,20 +35,37 @@ void slides_count_bytes(struct slides *slides, struct slide_key *key)
     key->bytes = bytes;
 }
 
+struct slide_key *slides_add_key(struct slides *slides, struct bytes key)
+{
+    size_t before = slide_keys_bytes(&slides->keys);
+    struct slide_key *added = slide_keys_add(&slides->keys, key, XXH3_64bits(key.data, key.len));
+    slides->base.store.bytes += slide_keys_bytes(&slides->keys) - before;
+    added->series.decl = slides->base.decl;
+    added->owner = slides;
+    added->closed = TASK_NO_TIME;
+    added->first_dirty = added->unreported = INT64_MAX;
+    return added;
+}
+
 struct slide_key *slides_get_key(struct slides *slides, struct bytes key)
 {
     uint64_t hash = XXH3_64bits(key.data, key.len);
     struct slide_key *found = slide_keys_find(&slides->keys, key, hash);
-    if (found)
-        return found;
-    size_t before = slide_keys_bytes(&slides->keys);
-    found = slide_keys_add(&slides->keys, key, hash);
-    slides->base.store.bytes += slide_keys_bytes(&slides->keys) - before;
-    found->series.decl = slides->base.decl;
-    found->owner = slides;
-    found->closed = TASK_NO_TIME;
-    found->first_dirty = found->unreported = INT64_MAX;
-    return found;
+    if (!found && slides->spill && key_spill_take(slides->spill, key, false))
+        found = slide_keys_find(&slides->keys, key, hash);
+    return found ? found : slides_add_key(slides, key);
+}
+
+void slides_drop_keys(struct slides *slides)
+{
+    const struct key_queue empty = { .store = slides->queue.store, .find = slides->queue.find };
+    slide_keys_done(&slides->keys);
+    key_queue_done(&slides->queue);
+    row_queue_done(&slides->unreported);
+    row_queue_done(&slides->expiring);
+    slides->queue = empty;
+    slides->rewrite.place = 0;
+    slides->base.store.bytes = slides->spill_bytes = 0;
 }
 
 /* Return when the last point of a key is no longer needed. */
@@ -277,7 +295,7 @@ static bool ops_due(struct window_store *store, int64_t watermark, struct window
     struct slides *slides = slides_of(store);
     struct key_window window;
     (void)report_clock_is_due(&slides->clock, store, store->spec.grace_ms, watermark);
-    if (!key_queue_due(&slides->queue, watermark, &window))
+    if (!key_spill_find_due(slides->spill, &slides->queue, watermark, &window))
         return false;
     *ret = slides_window_id(slides, slide_keys_get(&slides->keys, window.handle),
         window.closes - closing_delay(slides));
@@ -313,16 +331,16 @@ static int64_t ops_boundary(struct window_store *store)
     int64_t report = report_clock_next(&slides->clock, store);
     /* This runs after each record. The queue's first item is seldom outdated, so use it
      * unchecked. */
-    int64_t closing = key_queue_next(&slides->queue, TASK_NO_TIME);
+    int64_t closing = key_spill_next_due(slides->spill, &slides->queue, TASK_NO_TIME);
     return report < closing ? report : closing;
 }
 
 static int64_t ops_next_due(struct window_store *store)
 {
     struct slides *slides = slides_of(store);
-    int64_t closing = key_queue_next(&slides->queue, INT64_MAX);
+    int64_t closing = key_spill_next_due(slides->spill, &slides->queue, INT64_MAX);
     int64_t report =
-        slides->unreported.valid ? report_clock_next(&slides->clock, store) : INT64_MAX;
+        slides_has_unreported(store) ? report_clock_next(&slides->clock, store) : INT64_MAX;
     return report != TASK_NO_TIME && report < closing ? report : closing;
 }
 

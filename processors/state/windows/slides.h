@@ -15,6 +15,7 @@
  *     slides.c         adds records, closes windows
  *     slide_report.c   reports changes
  *     slide_log.c      writes and restores the changelog
+ *     spill/slide_spill.c   keeps keys on disk
  */
 #ifndef PROCESSORS_STATE_WINDOWS_SLIDES_H
 #define PROCESSORS_STATE_WINDOWS_SLIDES_H
@@ -36,6 +37,8 @@ struct slide_part {
     size_t points;
 };
 
+struct key_spill;
+
 struct slides {
     struct window_store base; /* must be the first member */
     struct slide_keys keys;
@@ -43,6 +46,8 @@ struct slides {
     struct row_queue unreported; /* keys with unreported results, ordered by key hash */
     struct row_queue expiring;   /* keys, by a lower bound of when their last point expires */
     struct report_clock clock;
+    struct key_spill *spill; /* NULL: the store has no map on disk */
+    size_t spill_bytes;      /* its share of store.bytes */
 
     /* State of the current write batch. Points that were already obsolete when it began can be
      * removed, because an undo goes back no further. */
@@ -57,7 +62,8 @@ struct slides {
     size_t part_count, part_capacity;
     int64_t part_ms;
     struct slide_rewrite {
-        bool active;
+        /* A pass visits the keys in memory, and then those on disk. */
+        enum { SLIDES_IDLE, SLIDES_IN_MEMORY, SLIDES_ON_DISK, SLIDES_COMPLETE } phase;
         size_t place;       /* the next key: an index in keys.places */
         int64_t log_offset; /* end of the changelog when the rewrite began */
         int64_t older_than; /* only parts with a lower log_offset are rewritten */
@@ -71,6 +77,10 @@ struct window_store *slides_create(
 
 /* Find or create a key. */
 struct slide_key *slides_get_key(struct slides *slides, struct bytes key);
+/* Create a key that is not in memory, without points. */
+struct slide_key *slides_add_key(struct slides *slides, struct bytes key);
+/* Free all keys in memory. */
+void slides_drop_keys(struct slides *slides);
 /* Update store.bytes after a key has changed. */
 void slides_count_bytes(struct slides *slides, struct slide_key *key);
 /* Update the queues after a point was inserted. */
@@ -90,6 +100,8 @@ struct slide_key *slides_key_of(struct slides *slides, const struct window_id *i
 void slides_note_results(struct slides *slides, struct slide_key *key, int64_t from, int64_t to);
 /* Note that a key may have unreported results, but not before `time`. */
 void slides_queue_unreported(struct slides *slides, struct slide_key *key, int64_t time);
+/* Find the first unreported result of a key. */
+bool slides_find_change(const struct slides *slides, const struct slide_key *key, int64_t *ret);
 /* See struct window_ops. */
 bool slides_changed(struct window_store *store, int64_t watermark, struct window_id *ret);
 void slides_reported(struct window_store *store, const struct window_id *id);
@@ -99,6 +111,13 @@ void slides_mark_unreported(struct window_store *store);
 /* ---- slide_query.c --------------------------------------------------------------------------- */
 
 void slides_query(struct state_store *store, struct store_read *read);
+/* Read the results of a key from the cursor on. Returns false if read->effort is used up. */
+bool slides_query_key(struct slides *slides, struct slide_key *key, struct store_read *read);
+
+/* ---- spill/slide_spill.c: see struct store_ops ----------------------------------------------- */
+
+int slides_attach(struct state_store *store, struct disk_map *map) MUST_CHECK;
+void slides_flush(struct state_store *store);
 
 /* ---- slide_log.c ----------------------------------------------------------------------------- */
 

@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <xxhash.h>
 
+#include "processors/state/windows/spill/slice_spill.h"
 #include "processors/state/windows/windows.h"
 #include "protocol/base/mem.h"
 
@@ -33,6 +34,8 @@ void windows_note_dirty(struct windows *windows, struct slice *slice, uint32_t s
     if (entry->dirty)
         return;
     entry->dirty = true;
+    if (entry->stored == ENTRY_STORED)
+        entry->stored = ENTRY_CHANGED;
     mem_grow(windows->dirty, &windows->dirty_capacity, windows->dirty_count + 1);
     windows->dirty[windows->dirty_count++] = (struct slice_place){ slice, slot };
     windows->base.store.dirty_bytes += ROW_OVERHEAD + entry->key_len;
@@ -60,7 +63,7 @@ void windows_clear_changes(struct state_store *store)
 
 /* ---- writing --------------------------------------------------------------------------------- */
 
-struct row_writer {
+struct window_writer {
     store_row_fn *each;
     void *context;
     uint8_t *key; /* memory for the longest key of a record */
@@ -104,8 +107,7 @@ static void put_values(
         put_value(slice, (uint32_t)found, false, to);
 }
 
-/* Write the row of an entry. Returns its approximate size. */
-static size_t write_row(struct row_writer *writer, const struct slice *slice, uint32_t slot)
+size_t windows_write_row(struct window_writer *writer, const struct slice *slice, uint32_t slot)
 {
     const struct slice_entry *entry = &slice->entries[slot];
     struct bytes key = slice_key(slice, entry);
@@ -135,7 +137,8 @@ static const struct undo_kind rewrite_kind = { undo_rewrite, NULL };
 
 /* Write entries of the slice to the changelog again, last one first, while rewrite_credit lasts.
  * Entries created after the rewrite began need no rewriting: their records are new. */
-static void rewrite_slice(struct windows *windows, struct slice *slice, struct row_writer *writer)
+static void rewrite_slice(
+    struct windows *windows, struct slice *slice, struct window_writer *writer)
 {
     undo_log_add(windows->base.store.undo_log, &rewrite_kind, slice,
         (union undo_value){ .number = slice->log_offset },
@@ -147,21 +150,30 @@ static void rewrite_slice(struct windows *windows, struct slice *slice, struct r
     while (slice->rewrite_left && windows->rewrite_credit > 0) {
         uint32_t slot = --slice->rewrite_left;
         if (!slice->entries[slot].dirty)
-            windows->rewrite_credit -= (int64_t)write_row(writer, slice, slot);
+            windows->rewrite_credit -= (int64_t)windows_write_row(writer, slice, slot);
     }
     if (!slice->rewrite_left)
         slice->log_offset = slice->rewrite_from;
 }
 
-static void rewrite_old_slices(struct windows *windows, struct row_writer *writer)
+/* Return about how many rows a slice has. */
+static uint64_t row_count(const struct slice *slice)
+{
+    return slice->stored.rows > slice->count ? slice->stored.rows : slice->count;
+}
+
+static void rewrite_old_slices(struct windows *windows, struct window_writer *writer)
 {
     int64_t log_next = windows->base.store.log_next, after = 0;
     for (size_t i = 0; i < windows->count; i++)
-        after += REWRITE_AFTER_ROWS * (int64_t)windows->live[i]->count;
+        after += REWRITE_AFTER_ROWS * (int64_t)row_count(windows->live[i]);
     if (after < REWRITE_AFTER)
         after = REWRITE_AFTER;
     windows->rewrite_credit += (int64_t)windows->base.store.dirty_bytes;
-    for (size_t i = 0; i < windows->count && windows->rewrite_credit > 0; i++) {
+    if (windows->spill)
+        slice_spill_rewrite(
+            windows, windows_changelog_start(&windows->base.store) <= log_next - after, writer);
+    for (size_t i = 0; !windows->spill && i < windows->count && windows->rewrite_credit > 0; i++) {
         struct slice *slice = windows->live[i];
         if (slice->rewrite_left || log_next - slice->log_offset >= after)
             rewrite_slice(windows, slice, writer);
@@ -174,10 +186,10 @@ void windows_each_change(struct state_store *store, store_row_fn *each, void *co
 {
     struct windows *windows = container_of(store, struct windows, base.store);
     uint8_t key[WINDOWS_KEY_MAX + KEY_SIZE];
-    struct row_writer writer = { .each = each, .context = context, .key = key };
+    struct window_writer writer = { .each = each, .context = context, .key = key };
     for (size_t i = 0; i < windows->dirty_count; i++) {
         if (!windows->dirty[i].slice->dropped)
-            (void)write_row(&writer, windows->dirty[i].slice, windows->dirty[i].slot);
+            (void)windows_write_row(&writer, windows->dirty[i].slice, windows->dirty[i].slot);
     }
     rewrite_old_slices(windows, &writer);
     out_done(&writer.value);
@@ -237,8 +249,11 @@ static bool restore_values(
         /* A leading count of 0 before other values may be only a placeholder. */
         bool unsure = bare && value.value.number == 0 && left.len;
         value.value.home = row->home;
-        if (!unsure || slice_find(slice, key, hash, 0) >= 0)
-            (void)slice_put(slice, key, hash, value.from, &value.value);
+        if (!unsure || slice_find(slice, key, hash, 0) >= 0) {
+            /* The record replaces a row on disk, if there is one; so that is not looked up. */
+            uint32_t slot = slice_put(slice, key, hash, value.from, &value.value);
+            slice->entries[slot].stored = slice->stored.rows ? ENTRY_CHANGED : ENTRY_NEW;
+        }
         bare = false;
     } while (left.len);
     return true;
@@ -252,8 +267,7 @@ int windows_restore(struct state_store *store, const struct store_row *row, int6
         return -EBADMSG;
     key.len -= KEY_SIZE;
     int64_t start = (int64_t)be_get64(key.data + key.len);
-    if (start <= -windows->width_ms || start > TASK_TIME_MAX ||
-        start != windows_round_down(windows, start, windows->width_ms))
+    if (!windows_is_slice_start(windows, start))
         return -EBADMSG;
     if (windows_last_end(windows, start) <= windows->base.closed_end)
         return 0;

@@ -10,6 +10,7 @@
 #include <xxhash.h>
 
 #include "processors/state/store_read.h"
+#include "processors/state/windows/spill/slice_spill.h"
 #include "processors/state/windows/window_value.h"
 #include "processors/state/windows/windows.h"
 
@@ -136,10 +137,14 @@ void windows_query(struct state_store *store, struct store_read *read)
             read->cursor = (struct state_cursor){ { (uint64_t)window.end } };
         if (read->effort <= 0)
             return;
-        if (read->key.data)
+        if (windows->spill) {
+            if (!slice_spill_query(windows, window.end, &at[CURSOR_SLOT], read))
+                return;
+        } else if (read->key.data) {
             read_key(windows, &window, read->key, hash, read);
-        else if (!read_window(windows, &window, read))
+        } else if (!read_window(windows, &window, read)) {
             return;
+        }
         read->cursor = (struct state_cursor){ { (uint64_t)(window.end + spec->step_ms) } };
     }
     read->done = true;

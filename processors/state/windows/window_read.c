@@ -12,6 +12,7 @@
 #include <string.h>
 #include <xxhash.h>
 
+#include "processors/state/windows/spill/slice_spill.h"
 #include "processors/state/windows/window_value.h"
 #include "processors/state/windows/windows.h"
 #include "protocol/base/mem.h"
@@ -321,8 +322,7 @@ static void remove_zeros(struct window_rows *rows)
 bool windows_sort_rows(const struct windows *windows, struct window_rows *rows)
 {
     uint32_t top = windows->base.spec.top;
-    /* A count that was reported early must also be reported when it has become 0. */
-    if (windows->base.decl->kind == MR_STORE_WINDOW_COUNT && (top || !windows->early))
+    if (!windows_reports_zeros(windows))
         remove_zeros(rows);
     bool more = top && rows->count > top;
     if (more)
@@ -447,6 +447,8 @@ void windows_read(
     const struct window_report *report = early ? windows_find_report(windows, id->end) : NULL;
     if (early)
         windows->read_epoch = windows->epoch++;
+    if (windows->spill && slice_spill_read(windows, id, early, ret))
+        return;
     begin_reading(&reading);
     if (early && store->spec.top) {
         read_top(&reading);

@@ -51,6 +51,20 @@ struct window_report *windows_get_report(struct windows *windows, int64_t end)
     return &windows->reports[at];
 }
 
+uint64_t windows_reported_epoch(const struct windows *windows, const struct slice *slice)
+{
+    int64_t closed_end = windows->base.closed_end, last = windows_last_end(windows, slice->start);
+    int64_t end = windows_first_end(windows, slice->start > closed_end ? slice->start : closed_end);
+    uint64_t epoch = UINT64_MAX;
+    for (size_t i = find_report(windows, end); end <= last;
+         end += windows->base.spec.step_ms, i++) {
+        if (i == windows->report_count || windows->reports[i].end != end)
+            return 0;
+        epoch = windows->reports[i].epoch < epoch ? windows->reports[i].epoch : epoch;
+    }
+    return epoch;
+}
+
 /* ---- pending slices -------------------------------------------------------------------------- */
 
 /* Find the first open window that ends at `end` or later, contains the slice, and was not reported
@@ -227,7 +241,12 @@ void windows_mark_unreported(struct window_store *store)
 {
     struct windows *windows = windows_of(store);
     windows_drop_blocks(windows, INT64_MIN, INT64_MAX);
+    windows->all_epoch = windows->epoch;
     for (size_t i = 0; windows->early && i < windows->count; i++) {
+        if (windows->live[i]->stored.rows) {
+            windows->live[i]->stored.epoch = windows->epoch;
+            windows->pending_outdated = true;
+        }
         for (size_t j = 0; j < windows->live[i]->count; j++)
             windows_note_change(windows, windows->live[i], (uint32_t)j);
     }

@@ -34,6 +34,7 @@ struct window_store {
     /* Windows that end here or earlier are closed; or WINDOWS_NONE_CLOSED. The checkpoint keeps it.
      */
     int64_t closed_end;
+    uint64_t evictions; /* when this changes, the rows that `read` has returned are invalid */
 };
 
 /* A piece of state from a previous version of the store: a session, a point of a sliding window, or
@@ -68,6 +69,7 @@ struct window_id {
     struct bytes key;
     struct kv_handle row; /* the key's row, if the window has a key */
     bool gone;            /* MR_WIN_GONE */
+    uint64_t rows_done;   /* set by the caller of `read`: how many rows it does not need */
 };
 
 /* A key of a window and its number or accumulator. */
@@ -79,10 +81,14 @@ struct window_row {
     struct bytes acc; /* aligned to 8 bytes; valid until the store changes or is read again */
     uint64_t home;
 };
-/* The rows of one window. A zeroed struct is valid and empty. The next read reuses the memory. */
+/* The rows of one window, or a part of them. A zeroed struct is valid and empty. The next read
+ * reuses the memory. */
 struct window_rows {
     struct window_row *rows;
     size_t count, capacity;
+    /* Only a store with rows on disk sets these two; the caller of `read` clears them. */
+    uint64_t first;  /* how many rows come before these; at most window_id.rows_done */
+    bool more;       /* further rows follow */
     uint32_t *index; /* a hash table of the rows */
     size_t index_size, index_capacity;
     struct out accs; /* memory for accumulators */
@@ -109,7 +115,7 @@ struct window_ops {
     /* Read the rows of a window that `due` or `changed` has returned. After `changed` (`early`),
      * read only the keys with unreported changes, unless spec.top is set. Rows are ordered by key.
      * With spec.top, read the rows with the greatest numbers, in descending order, with ties
-     * ordered by key. */
+     * ordered by key. The window must not change until all its parts are read. */
     void (*read)(struct window_store *store, const struct window_id *id, bool early,
         struct window_rows *ret);
     /* Close the window that `due` has returned. */

@@ -16,6 +16,7 @@
 #include <string.h>
 #include <xxhash.h>
 
+#include "processors/state/windows/spill/slice_spill.h"
 #include "processors/state/windows/window_value.h"
 #include "protocol/base/mem.h"
 
@@ -48,6 +49,12 @@ int64_t windows_last_end(const struct windows *windows, int64_t time)
 {
     const struct window_spec *spec = &windows->base.spec;
     return windows_round_down(windows, time, spec->step_ms) + spec->size_ms;
+}
+
+bool windows_is_slice_start(const struct windows *windows, int64_t start)
+{
+    return start > -windows->width_ms && start <= TASK_TIME_MAX &&
+           start == windows_round_down(windows, start, windows->width_ms);
 }
 
 uint16_t windows_number(const struct windows *windows, int64_t end, int64_t slice_start)
@@ -276,6 +283,8 @@ static int add_record(struct window_store *store, const struct window_add *add)
         return WINDOWS_LATE;
     struct slice *slice = windows_get_slice(windows, add->time, store->store.log_next);
     uint64_t hash = XXH3_64bits(add->key.data, add->key.len);
+    if (slice->stored.rows)
+        slice_spill_load(slice, add->key, hash);
     uint32_t slot = slice_get_entry(slice, add->key, hash, (uint16_t)from, &created);
     if (created)
         windows_count_bytes(windows, slice);
@@ -396,6 +405,7 @@ static void destroy(struct state_store *store)
         slice_destroy(windows->live[i]);
     for (size_t i = 0; i < windows->report_count; i++)
         windows_drop_top(windows, &windows->reports[i]);
+    slice_spill_destroy(windows->spill);
     mem_free(windows->live);
     mem_free(windows->blocks);
     mem_free(windows->dirty);
@@ -421,6 +431,9 @@ static const struct store_ops store_ops = {
     .restore = windows_restore,
     .changelog_start = windows_changelog_start,
     .read = windows_query,
+    .attach = slice_spill_attach,
+    .flush = slice_spill_flush,
+    .evict = slice_spill_evict,
 };
 
 static const struct window_ops window_ops = {

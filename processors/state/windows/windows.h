@@ -21,6 +21,7 @@
  *     window_report.c       which windows and keys have changed since their last early result
  *     window_top.c          remembers the lists of early results with `top`
  *     window_changelog.c    writes and restores the changelog
+ *     spill/slice_spill.h   keeps the rows on disk that do not fit into memory
  */
 #ifndef PROCESSORS_STATE_WINDOWS_WINDOWS_H
 #define PROCESSORS_STATE_WINDOWS_WINDOWS_H
@@ -66,6 +67,8 @@ struct window_block {
     int64_t first_end;     /* the summary is valid for windows that end here or later */
 };
 
+struct slice_spill;
+
 struct windows {
     struct window_store base; /* must be the first member */
     int64_t width_ms;         /* width of a slice */
@@ -78,6 +81,7 @@ struct windows {
     struct window_sum sum;
     struct out old_accs; /* previous accumulators for the undo log, as a stack */
 
+    struct slice_spill *spill;   /* NULL: the store has no map on disk */
     struct window_block *blocks; /* ordered by start */
     size_t block_count, block_capacity;
 
@@ -89,6 +93,7 @@ struct windows {
     /* Early results: see window_report.c. */
     bool early;
     uint64_t epoch, read_epoch;
+    uint64_t all_epoch;            /* all keys count as changed in this epoch; or 0 */
     struct window_report *reports; /* ordered by end */
     size_t report_count, report_capacity;
     struct slice **pending; /* slices with unreported changes, ordered by start */
@@ -112,6 +117,8 @@ int64_t windows_round_down(const struct windows *windows, int64_t time, int64_t 
 /* Return the end of the first window, or of the last window, that contains `time`. */
 int64_t windows_first_end(const struct windows *windows, int64_t time);
 int64_t windows_last_end(const struct windows *windows, int64_t time);
+/* Return whether a slice can begin at this time. */
+bool windows_is_slice_start(const struct windows *windows, int64_t start);
 /* Return the number of the window that ends at `end`, among those that contain a slice. */
 uint16_t windows_number(const struct windows *windows, int64_t end, int64_t slice_start);
 /* Return the index of the first slice in `live` that starts at `start` or later. */
@@ -131,6 +138,13 @@ void windows_read(
  * with this number. */
 void windows_sum_key(struct windows *windows, const struct slice *slice, struct bytes key,
     uint64_t hash, uint16_t number);
+/* Return whether results have the rows whose number is 0. A count that was reported early must also
+ * be reported when it has become 0. */
+static inline bool windows_reports_zeros(const struct windows *windows)
+{
+    return windows->base.decl->kind != MR_STORE_WINDOW_COUNT ||
+           (windows->early && !windows->base.spec.top);
+}
 /* Sort the rows, and remove those that are not to be reported. Returns whether there were more than
  * `top` rows. */
 bool windows_sort_rows(const struct windows *windows, struct window_rows *rows);
@@ -144,8 +158,9 @@ int64_t windows_block_ms(const struct window_spec *spec);
 /* Return the block whose first slice is live[at], if the window that ends at `end` contains all of
  * the block; otherwise NULL. The pointer is valid until the next call. */
 struct window_block *windows_block_at(struct windows *windows, size_t at, int64_t end);
-/* Return the summary of the block whose first slice is live[at], or NULL if its slices must be read.
- * The caller wants the values of `keys` keys in the window that ends at `end`; SIZE_MAX: of all. */
+/* Return the summary of the block whose first slice is live[at], or NULL if its slices must be
+ * read. The caller wants the values of `keys` keys in the window that ends at `end`; SIZE_MAX: of
+ * all. */
 const struct slice *windows_block_summary(
     struct windows *windows, struct window_block *block, size_t at, int64_t end, size_t keys);
 /* Forget the blocks that contain any time from `from` to `to`. */
@@ -162,6 +177,8 @@ void windows_close_reports(struct windows *windows, int64_t before);
  * windows_get_report creates it. The pointer is valid until another report state is created. */
 struct window_report *windows_find_report(const struct windows *windows, int64_t end);
 struct window_report *windows_get_report(struct windows *windows, int64_t end);
+/* Return the epoch up to which all open windows that contain a slice were reported. */
+uint64_t windows_reported_epoch(const struct windows *windows, const struct slice *slice);
 /* Return the watermark at which early results are due (MR_EMIT_EVERY); INT64_MAX: never. */
 int64_t windows_next_report(const struct windows *windows);
 /* See struct window_ops. */
@@ -194,6 +211,10 @@ void windows_drop_top(struct windows *windows, struct window_report *report);
  *
  * If a whole count of 0 exists besides partial counts, it comes again with the window number 0.
  */
+
+struct window_writer;
+/* Write the record of an entry. Returns its approximate size. */
+size_t windows_write_row(struct window_writer *writer, const struct slice *slice, uint32_t slot);
 
 /* Add a change to `dirty`, unless the entry is in this list already. */
 void windows_note_dirty(struct windows *windows, struct slice *slice, uint32_t slot);

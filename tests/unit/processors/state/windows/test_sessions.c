@@ -56,7 +56,12 @@ static const struct model_kind sessions_kind = { MR_WIN_SESSION, session_add, se
 
 TEST(sessions, agree_with_a_model_that_keeps_every_record)
 {
-    model_run_all(&sessions_kind, 300);
+    model_run_all(&sessions_kind, 300, false);
+}
+
+TEST(sessions, agree_with_the_model_when_they_are_on_disk)
+{
+    model_run_all(&sessions_kind, spill_test_seeds(12), true);
 }
 
 /* ---- single cases ---------------------------------------------------------------------------- */

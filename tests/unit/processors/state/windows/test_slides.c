@@ -45,7 +45,12 @@ static const struct model_kind slides_kind = { MR_WIN_SLIDE, slide_add, slide_wi
 
 TEST(slides, agree_with_a_model_that_keeps_every_record)
 {
-    model_run_all(&slides_kind, 300);
+    model_run_all(&slides_kind, 300, false);
+}
+
+TEST(slides, agree_with_the_model_when_they_are_on_disk)
+{
+    model_run_all(&slides_kind, spill_test_seeds(12), true);
 }
 
 /* ---- single cases ---------------------------------------------------------------------------- */

@@ -5,9 +5,12 @@
  */
 #include "protocol/base/mem.h"
 #include "protocol/base/random.h"
+#include "tests/unit/processors/state/windows/spill_test.h"
 #include "tests/unit/processors/state/windows/windows_model.h"
 
 /* ---- the runs -------------------------------------------------------------------------------- */
+
+enum { MANY_STEPS_MS = 396 }; /* the size of the windows that are read in blocks */
 
 struct world {
     struct windows_model model;
@@ -21,6 +24,7 @@ struct world {
     struct out log;
     int64_t log_start; /* of the last checkpoint */
     bool unreported;
+    struct spill_test spill;
     size_t closed, lates, partial, undone, undone_batches, restarts, early, shortened;
 };
 
@@ -295,6 +299,8 @@ static void finish_batch(struct world *world, bool keep)
     store->ops->clear_changes(store);
     undo_log_discard(&world->undo_log);
     if (keep)
+        spill_test_maybe_flush(&world->spill, store, store->log_next, 3);
+    if (keep)
         return;
     world->model.now = world->model.committed;
     world->store->closed_end = world->model.now.closed_end;
@@ -308,6 +314,8 @@ static void restart(struct world *world)
     world->store->store.ops->destroy(&world->store->store);
     world->store = window_store_create(&model->spec, &world->decl, &world->undo_log);
     world->store->closed_end = model->now.closed_end;
+    struct state_store *store = &world->store->store;
+    int64_t log_start = spill_test_restart(&world->spill, store, world->log_start);
     const uint8_t *at = world->log.data, *end = at ? at + world->log.len : NULL;
     while (at < end) {
         int64_t offset = (int64_t)le_get64(at);
@@ -315,9 +323,10 @@ static void restart(struct world *world)
         at = bytes_end(row.key);
         row.value = bytes_of(at + 4, le_get32(at));
         at = bytes_end(row.value);
-        if (offset >= world->log_start)
-            EXPECT(
-                world, world->store->store.ops->restore(&world->store->store, &row, offset) == 0);
+        if (offset < log_start)
+            continue;
+        spill_test_maybe_flush(&world->spill, store, offset, 100);
+        EXPECT(world, store->ops->restore(store, &row, offset) == 0);
     }
     if (world->unreported) {
         world->store->ops->mark_unreported(world->store);
@@ -328,12 +337,55 @@ static void restart(struct world *world)
     world->restarts++;
 }
 
+struct query {
+    struct store_read read; /* must be the first member */
+    struct world *world;
+    int64_t end; /* the window that is checked */
+    bool seen[KEYS];
+};
+
+static void take_row(struct store_read *read, const struct state_row *row)
+{
+    struct query *query = (struct query *)read;
+    struct window_row found = { row->key.data, (uint32_t)row->key.len, .num = row->number,
+        .acc = row->value };
+    unsigned key = key_of_row(&found);
+    found.home = value_of(&query->world->model, row->end, key).home;
+    check_row(query->world, row->end, &found);
+    if (row->end != query->end)
+        return;
+    EXPECT(query->world, !query->seen[key]);
+    query->seen[key] = true;
+}
+
+/* Check that queries of all keys, or of each key, return the rows of an open window once. */
+static void query_window(struct world *world)
+{
+    const struct windows_model *model = &world->model;
+    struct state_store *store = &world->store->store;
+    int64_t time = model->now.watermark == TASK_NO_TIME ? 500 : model->now.watermark;
+    struct query query = { .world = world, .end = last_end(&model->spec, time) };
+    bool all = random_chance(&world->spill.random, 1, 2);
+    for (unsigned i = 0; i < (all ? 1 : KEYS); i++) {
+        query.read = (struct store_read){
+            .key = all ? bytes_of(NULL, 0) : key_of(i), .time = time, .each = take_row
+        };
+        spill_test_query(&world->spill, store, &query.read);
+    }
+    for (unsigned i = 0; i < KEYS; i++) {
+        const struct value value = value_of(model, query.end, i);
+        EXPECT(world, query.seen[i] == (shown(model, &value) != 0));
+    }
+}
+
 static void commit(struct world *world)
 {
     (void)report(world, MR_EMIT_CHANGES);
     finish_batch(world, !random_chance(&world->random, 1, 5));
     if (random_chance(&world->random, 1, 3))
         restart(world);
+    if (world->spill.attached && world->model.spec.size_ms != MANY_STEPS_MS)
+        query_window(world);
 }
 
 static void advance(struct world *world)
@@ -365,8 +417,8 @@ static struct window_spec random_spec(struct random *random, bool top, bool many
     };
     if (many_steps) {
         spec.kind = MR_WIN_HOP;
-        spec.step_ms = 6;
-        spec.size_ms = 66 * spec.step_ms;
+        spec.step_ms = MANY_STEPS_MS / 66;
+        spec.size_ms = MANY_STEPS_MS;
     }
     if (spec.kind == MR_WIN_HOP && random_chance(random, 1, 2))
         spec.offset_ms = random_between(random, 0, spec.step_ms - 1);
@@ -451,4 +503,17 @@ TEST(windows_model, maxima)
 TEST(windows_model, accumulators)
 {
     run_all(MR_STORE_WINDOW);
+}
+
+TEST(windows_model, on_disk)
+{
+    static const uint16_t kinds[] = { MR_STORE_WINDOW_COUNT, MR_STORE_WINDOW, MR_STORE_WINDOW_MAX };
+    struct world *world = mem_zalloc(1, sizeof(*world));
+    for (uint64_t seed = 1; seed <= spill_test_seeds(25); seed++) {
+        spill_test_begin(&world->spill, seed);
+        run(world, seed, kinds[seed % ARRAY_COUNT(kinds)]);
+    }
+    cr_assert(world->spill.flushes > 100 && world->spill.reopened > 20 && world->spill.lost > 5);
+    spill_test_end(&world->spill);
+    mem_free(world);
 }

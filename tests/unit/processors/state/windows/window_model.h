@@ -10,6 +10,7 @@
 #include "protocol/base/mem.h"
 #include "protocol/base/random.h"
 #include "tests/test.h"
+#include "tests/unit/processors/state/windows/spill_test.h"
 
 enum {
     MODEL_KEYS = 5,
@@ -75,8 +76,9 @@ struct model {
     size_t steps;
     int sessions; /* number of the last session */
     struct window_rows rows;
-    struct out log; /* the changelog: u32 lengths, key and value of each row */
-    int64_t log_next;
+    struct out log;             /* the changelog: u32 lengths, key and value of each row */
+    int64_t log_next, log_step; /* a large step between offsets makes the store rewrite old rows */
+    struct spill_test spill;
     /* how often the cases of the test have occurred */
     size_t lates, closed, gone, early, undone, rollbacks, restarts, interrupted;
 };
@@ -327,7 +329,7 @@ static void model_log_row(void *context, const struct store_row *row)
     out_bytes(log, row->key.data, row->key.len);
     le_put32(out_add(log, 4), row->value.data ? (uint32_t)row->value.len : UINT32_MAX);
     out_bytes(log, row->value.data, row->value.len);
-    model->log_next++;
+    model->log_next += model->log_step;
 }
 
 /* Restore the store from the changelog, but only from the offset `start` on. */
@@ -335,14 +337,16 @@ static void model_restore(struct model *model, int64_t start)
 {
     struct state_store *store = &model->store->store;
     const uint8_t *at = model->log.data, *end = at ? at + model->log.len : NULL;
-    for (int64_t offset = 0; at < end; offset++) {
+    for (int64_t offset = 0; at < end; offset += model->log_step) {
         struct store_row row = { .key = bytes_of(at + 4, le_get32(at)) };
         at = row.key.data + row.key.len;
         uint32_t len = le_get32(at);
         row.value = bytes_of(len == UINT32_MAX ? NULL : at + 4, len == UINT32_MAX ? 0 : len);
         at += 4 + row.value.len;
-        if (offset >= start)
-            cr_assert_eq(store->ops->restore(store, &row, offset), 0);
+        if (offset < start)
+            continue;
+        spill_test_maybe_flush(&model->spill, store, offset, 100);
+        cr_assert_eq(store->ops->restore(store, &row, offset), 0);
     }
 }
 
@@ -352,13 +356,47 @@ static void model_restart(struct model *model, int64_t log_start, bool unreporte
     model->store->store.ops->destroy(&model->store->store);
     model->store = window_store_create(&model->spec, &model->decl, &model->undo_log);
     model->store->closed_end = closed_end;
-    model_restore(model, log_start);
+    model_restore(model, spill_test_restart(&model->spill, &model->store->store, log_start));
     if (unreported)
         model->store->ops->mark_unreported(model->store);
     /* The store for sliding windows reports the rest of an interrupted round in the next one. */
     if (model->spec.kind == MR_WIN_SLIDE && model->state.round != NO_ROUND)
         model->state.round = (closed_end + model->spec.grace_ms) / model->spec.every_ms;
     model->restarts++;
+}
+
+struct model_query {
+    struct store_read read; /* must be the first member */
+    struct model *model;
+    struct model_window open[MODEL_RECORDS]; /* the windows that have not come yet */
+    size_t count;
+};
+
+static void model_take_row(struct store_read *read, const struct state_row *row)
+{
+    struct model_query *query = (struct model_query *)read;
+    const struct model_window window = model_window_of(
+        &(struct window_id){ .start = row->start, .end = row->end, .key = row->key });
+    struct model_window *found = model_find(query->open, query->count, &window);
+    cr_assert(found, "seed %llu", (unsigned long long)query->model->seed);
+    model_check_value(
+        query->model, &(struct window_row){ .num = row->number, .acc = row->value }, found);
+    *found = query->open[--query->count];
+}
+
+/* Check that a query of all keys, or a query for each key, returns each open window once. */
+static void model_query(struct model *model)
+{
+    struct model_query query = { .model = model };
+    bool all = random_chance(&model->spill.random, 1, 2);
+    query.count = model_open(model, query.open);
+    for (size_t i = 0; i < (all ? 1 : MODEL_KEYS); i++) {
+        query.read = (struct store_read){ .key = bytes_text_or_null(all ? NULL : model_keys[i]),
+            .time = READ_ALL_TIMES,
+            .each = model_take_row };
+        spill_test_query(&model->spill, &model->store->store, &query.read);
+    }
+    cr_assert_eq(query.count, 0, "seed %llu", (unsigned long long)model->seed);
 }
 
 static void model_end_batch(struct model *model, bool keep)
@@ -388,6 +426,9 @@ static void model_end_batch(struct model *model, bool keep)
     model->batch = model->state;
     model->batch_closed_end = model->store->closed_end;
     model->store->store.log_next = model->log_next;
+    spill_test_maybe_flush(&model->spill, &model->store->store, model->log_next, 3);
+    if (model->spill.attached)
+        model_query(model);
 }
 
 /* ---- records --------------------------------------------------------------------------------- */
@@ -524,11 +565,19 @@ static void model_run(struct model *model, const struct model_kind *kind, uint64
 }
 
 /* Run the model with many seeds. The test is only meaningful if everything has happened often. */
-static void model_run_all(const struct model_kind *kind, uint64_t seeds)
+static void model_run_all(const struct model_kind *kind, uint64_t seeds, bool spills)
 {
     struct model *model = mem_zalloc(1, sizeof(*model));
-    for (uint64_t seed = 1; seed <= seeds; seed++)
+    model->log_step = spills ? 5000 : 1;
+    for (uint64_t seed = 1; seed <= seeds; seed++) {
+        if (spills)
+            spill_test_begin(&model->spill, seed);
         model_run(model, kind, seed);
+    }
+    if (spills) {
+        cr_assert(model->spill.reopened > seeds && model->spill.lost > seeds / 2);
+        spill_test_end(&model->spill);
+    }
     cr_assert(model->lates > seeds && model->closed > 10 * seeds && model->early > 10 * seeds);
     cr_assert(model->undone > seeds && model->rollbacks > seeds && model->restarts > seeds);
     cr_assert(model->interrupted > seeds && (kind->window == MR_WIN_SLIDE || model->gone > seeds));

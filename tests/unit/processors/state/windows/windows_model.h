@@ -15,9 +15,12 @@ enum { KEYS = 12, STEPS = 300, VIEWS = 1024, ACC_MAX = 64, ACC_KEPT = 20 };
 static struct bytes key_of(unsigned number)
 {
     /* The lengths differ, and some names are prefixes of others, to test the order of keys. */
-    static const char *const names[KEYS] = { "a", "aa", "ab", "b", "", "z", "\xff", "abc", "q",
-        "qq", "r", "0" };
-    return bytes_text(names[number]);
+    static const struct {
+        const char *data;
+        size_t len;
+    } names[KEYS] = { { "a", 1 }, { "aa", 2 }, { "ab", 2 }, { "b", 1 }, { "", 0 }, { "\0", 1 },
+        { "\xff", 1 }, { "abc", 3 }, { "a\0", 2 }, { "a\0\0", 3 }, { "a\0\1", 3 }, { "a\1", 2 } };
+    return bytes_of(names[number].data, names[number].len);
 }
 
 /* Append `other`; if the result is too long, keep only its end. So the result depends on the order
@@ -145,8 +148,8 @@ static void add_value(
     to->home = value->home;
 }
 
-/* Return the block of a group. With 64 to 255 steps, a block has 8 steps. The slices of such a window
- * must be as wide as its step. */
+/* Return the block of a group. With 64 to 255 steps, a block has 8 steps. The slices of such a
+ * window must be as wide as its step. */
 static int64_t block_of(const struct window_spec *spec, int64_t group)
 {
     return spec->size_ms / spec->step_ms < 64 ? 0 : (group / VIEWS + 7) / 8;
