@@ -202,7 +202,7 @@ static int module_check_store(
     int r = module_check_name(check, "name", store->name, MODULE_NAME_MAX);
     if (r)
         return r;
-    if (store->flags || store->rsv)
+    if (store->flags & ~MODULE_STORE_GROUPED || store->rsv)
         return module_refuse(check, "unknown flags 0x%x", store->flags);
     if (store->kind < MR_STORE_KV || store->kind > MR_STORE_WINDOW_MAX)
         return module_refuse(check, "unknown kind %u", store->kind);

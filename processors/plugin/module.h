@@ -63,6 +63,9 @@ static inline int32_t module_task_count(const mr_processor *processor, int32_t p
     return fixed && fixed < partitions ? fixed : partitions;
 }
 
+/* A flag that SQL sets in mr_store_decl.flags: the keys are as kv_table.grouped describes. */
+#define MODULE_STORE_GROUPED (1u << 30)
+
 /* Copy the declarations of a plugin into the arena, and check the copy. Returns 0, or -errno with a
  * message in `error`. */
 int module_copy(const mr_module *from, struct arena *arena, const mr_module **ret, char *error,

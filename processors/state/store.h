@@ -65,6 +65,7 @@ struct state_store {
     size_t bytes;       /* memory in use */
     size_t dirty_bytes; /* approximate size of this write batch's changelog records */
     int64_t log_next;   /* set by the task: end of the changelog when the write batch began */
+    size_t filter_bytes; /* set by the task: memory besides `bytes` for a filter of keys on disk */
 };
 
 struct store_ops {

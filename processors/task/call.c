@@ -32,7 +32,7 @@ void task_leave(struct task *task)
     atomic_store_explicit(&task->stage->running, CALL_NONE, memory_order_relaxed);
     task_progress(task);
     for (size_t i = 0; i < TASK_SCANS_MAX; i++)
-        task->scans[i].kind = 0;
+        task_close_scan(&task->scans[i]);
 }
 
 /* ---- errors ---------------------------------------------------------------------------------- */

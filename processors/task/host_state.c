@@ -224,6 +224,7 @@ mr_iter *task_host_scan(mr_task *handle, const mr_range *range)
     mr_iter *iter = find_iter(task);
     if (!iter)
         return NULL;
+    task_close_scan(iter);
     int64_t now = task_lookup_time(task);
     struct bytes low = copy_bound(&iter->low, range->lo), high = copy_bound(&iter->high, range->hi);
     iter->kind = store->spec->decl->kind;
@@ -246,7 +247,7 @@ int task_host_next(mr_task *handle, mr_iter *iter, mr_row *row)
         return 0;
     bool timed = iter->kind == MR_STORE_TIMED;
     if (!(timed ? timed_scan_next(&iter->values, &found) : kv_scan_next(&iter->keys, &found))) {
-        iter->kind = 0;
+        task_close_scan(iter);
         return 0;
     }
     *row = (mr_row){ .key = host_buf(found.key), .value = host_buf(found.value) };
@@ -260,7 +261,7 @@ int task_host_next(mr_task *handle, mr_iter *iter, mr_row *row)
 void task_host_close(mr_task *handle, mr_iter *iter)
 {
     if (iter)
-        iter->kind = 0;
+        task_close_scan(iter);
 }
 
 /* ---- windows --------------------------------------------------------------------------------- */

@@ -33,6 +33,7 @@
 #include <string.h>
 
 #include "processors/plugin/input_flags.h"
+#include "processors/plugin/module.h"
 #include "processors/state/tables/kv_table.h"
 #include "processors/task/combiner.h"
 #include "processors/task/lookups.h"
@@ -58,7 +59,9 @@ void task_create_store(struct task *task, struct task_store *store)
         store->rows =
             timed_table_store(timed_table_create(spec->ttl_ms, spec->table, &task->undo_log));
     } else {
-        store->rows = &kv_table_create(spec->ttl_ms, &task->undo_log)->store;
+        struct kv_table *table = kv_table_create(spec->ttl_ms, &task->undo_log);
+        table->grouped = spec->decl->flags & MODULE_STORE_GROUPED;
+        store->rows = &table->store;
     }
 }
 

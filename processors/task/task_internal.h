@@ -203,6 +203,14 @@ bool task_update_current(struct task *task);
 /* Prepare for an effect of the current record, row or timer. Returns false if the running callback
  * may not cause effects. In `batch`, the error is then already stored. */
 bool task_begin_effect(struct task *task);
+static inline void task_close_scan(mr_iter *iter)
+{
+    if (iter->kind == MR_STORE_TIMED)
+        timed_scan_end(&iter->values);
+    else if (iter->kind)
+        kv_scan_end(&iter->keys);
+    iter->kind = 0;
+}
 /* Show the watchdog that the plugin makes progress. Only one thread writes the number. */
 static inline void task_progress(struct task *task)
 {

@@ -27,7 +27,7 @@ ORDER = {
     "processors": ["include", "examples", "remote", "plugin", "state", "task", "loop", "sql", "loaders", "isolation",
                    "driver", "engine"],
     "processors/include": ["millrace"],
-    "processors/state": ["disk", ".", "tables", "windows"],
+    "processors/state": ["disk", ".", "spill", "tables", "windows"],
     "processors/state/windows": [". spill"],
     "processors/sql": ["time", "language", "functions", "rows", "catalog", "live", "adhoc", "session"],
     "processors/isolation": [". statements"],

@@ -6,6 +6,8 @@
  * so that a range scan finds the records that are near in time. Its value is a byte that says
  * whether a partner (a matching record of the other stream) was found, and the columns that the
  * query uses. For outer joins, a timer fires when no partner can arrive any more.
+ *
+ * The stores are declared with MODULE_STORE_GROUPED, which relies on this layout of the keys.
  */
 #include "processors/sql/live/task.h"
 #include "processors/sql/rows/writer.h"

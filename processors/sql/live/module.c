@@ -38,7 +38,7 @@ struct maker {
     mr_processor *processor;
     mr_in_decl **inputs;
     size_t input_count;
-    const mr_store_decl **stores;
+    mr_store_decl **stores;
     size_t store_count;
 };
 
@@ -113,6 +113,7 @@ static bool add_input(struct maker *maker, size_t index)
     } else if (joined) {
         part->store = add_store(maker, MR_STORE_KV, index ? "second" : "first",
             query->before_ms + query->after_ms + query->join_grace_ms + 2);
+        maker->stores[part->store]->flags = MODULE_STORE_GROUPED;
     }
     part->input = (int)same;
     if (same < maker->input_count) { /* a self-join: each record belongs to both streams */
@@ -310,7 +311,7 @@ static mr_processor *make_processor(
         .version = "1",
         .help = "a continuous query",
         .inputs = (const mr_in_decl *const *)maker.inputs,
-        .stores = maker.stores,
+        .stores = (const mr_store_decl *const *)maker.stores,
         .conf = settings,
         .create = live_create,
         .destroy = live_destroy,

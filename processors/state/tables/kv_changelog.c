@@ -20,6 +20,8 @@
  *
  * If only few rows change after all rows were written in one run, a restart can temporarily need up
  * to LOG_FACTOR + 2 records for each row.
+ *
+ * A table with rows on disk has no parts: see spill_log.c.
  */
 #include "processors/state/tables/kv_row.h"
 #include "protocol/base/mem.h"
@@ -57,6 +59,10 @@ void kv_log_add(struct kv_table *table, block_ref ref, int64_t offset)
 {
     struct kv_log *log = &table->log;
     struct kv_row *row = kv_row_at(table, ref);
+    if (table->spill) {
+        kv_spill_log(table, row, offset);
+        return;
+    }
     size_t size = kv_record_size(row);
     if (log->parts[log->last].bytes > log_limit(table) / LOG_PARTS_WANTED &&
         part_after(log->last) != log->first)
@@ -120,16 +126,25 @@ static block_ref changed_row(const struct kv_table *table, size_t index)
     return row;
 }
 
+/* Return whether a dirty row needs a record. A deleted one does if the changelog has its key. */
+static bool needs_record(struct kv_table *table, const struct kv_row *row)
+{
+    return !row->deleted || row->part || (table->spill && kv_spill_has_key(table, row));
+}
+
 void kv_table_each_change(struct kv_table *table, store_row_fn *each, void *context)
 {
     kv_finish_restore(table);
     for (size_t i = 0; i < table->dirty_count; i++) {
         const struct kv_row *row = kv_row_at(table, changed_row(table, i));
         struct store_row read = kv_row_read(row);
-        if (!row->deleted || row->part)
+        if (needs_record(table, row))
             each(context, &read);
     }
-    write_old_rows(table, each, context);
+    if (table->spill)
+        kv_spill_rewrite(table, each, context);
+    else
+        write_old_rows(table, each, context);
 }
 
 void kv_table_clear_changes(struct kv_table *table)
@@ -144,11 +159,14 @@ void kv_table_clear_changes(struct kv_table *table)
         block_ref ref = changed_row(table, i);
         struct kv_row *row = kv_row_at(table, ref);
         row->dirty = 0;
-        if (!row->deleted || row->part)
+        bool logged = needs_record(table, row);
+        if (logged)
             kv_log_add(table, ref, table->store.log_next);
-        if (row->deleted)
+        if (row->deleted && !(table->spill && logged && kv_spill_has_key(table, row)))
             kv_remove_row(table, ref);
     }
+    if (table->spill)
+        spill_clear_changes(table->spill);
     kv_log_drop_parts(log);
     log->again_count = 0;
     table->before.len = 0;
@@ -161,7 +179,9 @@ void kv_table_clear_changes(struct kv_table *table)
 int64_t kv_table_changelog_start(const struct kv_table *table)
 {
     const struct kv_log_part *part = &table->log.parts[table->log.first];
-    if (part->rows)
+    if (table->spill && spill_changelog_start(table->spill) != INT64_MAX)
+        return spill_changelog_start(table->spill);
+    if (!table->spill && part->rows)
         return part->begin;
     return table->restoring_count ? table->restoring[table->restoring_first].offset : INT64_MAX;
 }

@@ -79,6 +79,10 @@ void kv_table_expire(struct kv_table *table, int64_t time)
         return;
     kv_finish_restore(table);
     table->now = time;
+    if (table->spill) { /* the rows in memory must go on hiding those in the map */
+        spill_expire(table->spill, time);
+        return;
+    }
     size_t visits = 0;
     for (size_t i = 0; i < table->age_count && visits < VISITS; i++) {
         const struct kv_age *age = &table->ages[i];

@@ -14,7 +14,7 @@ static void restore_again(struct kv_table *table, struct kv_slot *slot, block_re
 {
     block_ref old = slot->row;
     struct store_row row = kv_row_read(kv_row_at(table, ref));
-    if (kv_has_size(kv_row_at(table, old), &row)) {
+    if (row.value.data && kv_has_size(kv_row_at(table, old), &row)) {
         kv_overwrite(table, old, &row);
         kv_free_row(table, ref);
     } else {
@@ -32,7 +32,8 @@ static void apply_oldest(struct kv_table *table)
     const struct kv_row *row = kv_row_at(table, next.row);
     struct kv_slot *slot;
     bool exists = kv_index_find(table, kv_row_key(row), next.hash, &slot);
-    if (row->deleted) {
+    table->gap.exists = false;
+    if (row->deleted && !table->spill) { /* otherwise the row stays as a tombstone */
         if (exists)
             kv_remove_row(table, slot->row);
         kv_free_row(table, next.row);

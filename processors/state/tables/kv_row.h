@@ -10,6 +10,7 @@
 
 #include <string.h>
 
+#include "processors/state/spill/spill.h"
 #include "processors/state/tables/kv_table.h"
 
 struct kv_row {
@@ -17,7 +18,7 @@ struct kv_row {
     uint32_t value_len : 24;
     uint32_t unused : 4; /* padding bytes at the end of the block */
     uint32_t has_home : 1;
-    uint32_t deleted : 1;  /* deleted in this write batch; the value is still there */
+    uint32_t deleted : 1;  /* deleted in this write batch, or a tombstone; the value is there */
     uint32_t dirty : 1;    /* changed in this write batch */
     uint32_t replaced : 1; /* the row has moved to the block `successor` */
     union {
@@ -28,6 +29,14 @@ struct kv_row {
         block_ref successor;
     };
     uint8_t data[]; /* record key hashes, if has_home; value, aligned to 8 bytes; key */
+};
+
+/* The values of kv_row.part in a table with rows on disk, as of the start of the write batch. */
+enum {
+    KV_UNLOGGED, /* the row was added in this write batch; the map may have its key */
+    KV_SAVED,    /* the map agrees with the row */
+    KV_CHANGED,  /* it has changed since the last flush; the map may have its key */
+    KV_REPLACED, /* the same, and the map has its key */
 };
 
 static inline struct kv_row *kv_row_at(const struct kv_table *table, block_ref row)
@@ -61,11 +70,15 @@ static inline struct store_row kv_row_read(const struct kv_row *row)
     return read;
 }
 
-/* Return whether the time to live of a row has ended. */
+/* Return whether the time to live of a row with this time has ended. */
+static inline bool kv_time_is_gone(const struct kv_table *table, int64_t time, int64_t now)
+{
+    return table->ttl_ms && now >= time + table->ttl_ms;
+}
 static inline bool kv_row_is_gone(
     const struct kv_table *table, const struct kv_row *row, int64_t now)
 {
-    return table->ttl_ms && now >= row->time + table->ttl_ms;
+    return kv_time_is_gone(table, row->time, now);
 }
 
 /* Return whether the table accepts a row. */
@@ -149,6 +162,37 @@ void kv_order_add(struct kv_table *table, block_ref row);
 void kv_order_replace(struct kv_table *table, block_ref row, block_ref by);
 void kv_order_remove(struct kv_table *table, block_ref row);
 void kv_order_done(struct kv_table *table);
+/* Find the next row in memory of a scan, in the table as it is now. */
+void kv_scan_seek(struct kv_scan *scan);
+/* Return that row, which may be deleted or beyond the scan's end; NULL at the end of the table. To
+ * pass it, increment scan->at. */
+const struct kv_row *kv_scan_peek(struct kv_scan *scan);
+
+/* ---- kv_merge.c ------------------------------------------------------------------------------ */
+
+bool kv_merge_next(struct kv_scan *scan, struct store_row *ret);
+/* Keep a row that was added or has changed out of table->gap. */
+void kv_gap_note_row(struct kv_table *table, const struct kv_row *row);
+
+/* ---- kv_spill.c ------------------------------------------------------------------------------ */
+
+/* Load the row of a key that is not in memory. Works like kv_index_find, but leaves *ret as it is
+ * if there is no such row. */
+bool kv_spill_load(struct kv_table *table, struct bytes key, uint32_t hash, struct kv_slot **ret);
+/* Add a copy of a row of the map, unless its key is in memory. */
+void kv_spill_cache(struct kv_table *table, const struct store_row *row);
+/* Return whether the map has the key of a row. */
+bool kv_spill_has_key(struct kv_table *table, const struct kv_row *row);
+/* Note that a row has a new changelog record at `offset` or later. */
+void kv_spill_log(struct kv_table *table, struct kv_row *row, int64_t offset);
+/* Write rows of the map again, if the changelog is too long. */
+void kv_spill_rewrite(struct kv_table *table, store_row_fn *each, void *context);
+/* Flush the table, and pass each changed or deleted row to `each`, which may be NULL. */
+void kv_spill_flush_with(struct kv_table *table, store_row_fn *each, void *context);
+/* See struct store_ops. */
+int kv_spill_attach(struct state_store *store, struct disk_map *map);
+void kv_spill_flush(struct state_store *store);
+void kv_spill_evict(struct state_store *store, size_t keep);
 
 /* ---- kv_query.c ------------------------------------------------------------------------------ */
 

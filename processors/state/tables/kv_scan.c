@@ -172,8 +172,7 @@ static void sort_rows(struct kv_table *table)
 
 /* ---- scans ----------------------------------------------------------------------------------- */
 
-/* Find the next row of a scan in the table as it is now. */
-static void seek_scan(struct kv_scan *scan)
+void kv_scan_seek(struct kv_scan *scan)
 {
     const struct kv_table *table = scan->table;
     struct position next = seek(table, scan->from);
@@ -193,22 +192,30 @@ void kv_scan_begin(
     if (!table->leaves)
         sort_rows(table);
     *scan = (struct kv_scan){ .table = table, .from = low, .end = high, .now = now };
-    seek_scan(scan);
+    kv_scan_seek(scan);
+}
+
+const struct kv_row *kv_scan_peek(struct kv_scan *scan)
+{
+    const struct kv_table *table = scan->table;
+    for (; scan->leaf < table->leaf_count; scan->leaf++, scan->at = 0) {
+        const struct kv_leaf *leaf = &table->leaves[scan->leaf];
+        if (scan->at < leaf->count)
+            return kv_row_at(table, leaf->rows[scan->at]);
+    }
+    return NULL;
 }
 
 bool kv_scan_next(struct kv_scan *scan, struct store_row *ret)
 {
     const struct kv_table *table = scan->table;
+    const struct kv_row *row;
+    if (table->spill)
+        return kv_merge_next(scan, ret);
     if (scan->generation != table->generation)
-        seek_scan(scan);
-    while (scan->leaf < table->leaf_count) {
-        const struct kv_leaf *leaf = &table->leaves[scan->leaf];
-        if (scan->at == leaf->count) {
-            scan->leaf++;
-            scan->at = 0;
-            continue;
-        }
-        const struct kv_row *row = kv_row_at(table, leaf->rows[scan->at++]);
+        kv_scan_seek(scan);
+    while ((row = kv_scan_peek(scan))) {
+        scan->at++;
         if (row->deleted || kv_row_is_gone(table, row, scan->now))
             continue;
         *ret = kv_row_read(row);

@@ -57,10 +57,17 @@ void kv_free_row(struct kv_table *table, block_ref row)
     table->store.bytes += table->rows.bytes - before;
 }
 
-static bool find(struct kv_table *table, struct bytes key, uint32_t hash, struct kv_slot **ret)
+static bool find_in_memory(
+    struct kv_table *table, struct bytes key, uint32_t hash, struct kv_slot **ret)
 {
     kv_finish_restore(table);
     return kv_index_find(table, key, hash, ret);
+}
+
+static bool find(struct kv_table *table, struct bytes key, uint32_t hash, struct kv_slot **ret)
+{
+    return find_in_memory(table, key, hash, ret) ||
+           (table->spill && kv_spill_load(table, key, hash, ret));
 }
 
 /* ---- handles --------------------------------------------------------------------------------- */
@@ -142,7 +149,7 @@ void kv_add_row(struct kv_table *table, struct kv_slot *at, uint32_t hash, block
 void kv_remove_row(struct kv_table *table, block_ref row)
 {
     const struct kv_row *removed = kv_row_at(table, row);
-    table->log.parts[removed->part].rows -= removed->part != 0;
+    table->log.parts[removed->part].rows -= removed->part && !table->spill;
     table->row_bytes -= kv_record_size(removed);
     if (table->leaves)
         kv_order_remove(table, row);
@@ -163,6 +170,8 @@ static void note_change(struct kv_table *table, block_ref ref)
     /* A key that changes twice is counted twice, so dirty_bytes is an upper bound. */
     table->store.dirty_bytes += kv_record_size(row);
     table->generation++;
+    if (table->gap.exists)
+        kv_gap_note_row(table, row);
     if (row->dirty)
         return;
     row->dirty = 1;
@@ -200,6 +209,7 @@ static void undo_overwrite(struct undo_entry *undo)
     *row = before;
     table->row_bytes += kv_record_size(row);
     table->before.len = at;
+    kv_gap_note_row(table, row);
 }
 
 /* Redirect all references from block `from` to block `to`. */
@@ -223,6 +233,7 @@ static void undo_replace(struct undo_entry *undo)
     undo_note(table, kv_row_at(table, row), kv_row_at(table, old)->dirty);
     move_row(table, kv_index_slot(table, row), row, old);
     kv_free_row(table, row);
+    kv_gap_note_row(table, kv_row_at(table, old));
 }
 
 static void discard_replace(struct undo_entry *undo)
@@ -323,7 +334,9 @@ int kv_table_put(struct kv_table *table, const struct store_row *row)
     if (!kv_row_is_valid(row))
         return -EINVAL;
     uint32_t hash = kv_hash(row->key);
-    if (!find(table, row->key, hash, &slot)) {
+    /* A new value need not know the old one on disk. */
+    if (!(row->value.data ? find_in_memory(table, row->key, hash, &slot)
+                          : find(table, row->key, hash, &slot))) {
         if (row->value.data)
             add_row(table, slot, hash, row);
     } else if (row->value.data) {
@@ -376,10 +389,13 @@ void kv_table_done(struct kv_table *table)
     mem_free(table->dirty);
     mem_free(table->ages);
     mem_free(table->log.again);
+    spill_close(table->spill);
+    out_done(&table->gap.low);
+    out_done(&table->gap.high);
     *table = (struct kv_table){ 0 };
 }
 
-struct bytes kv_table_get(const struct kv_table *table, struct bytes key, int64_t now)
+struct bytes kv_table_get(struct kv_table *table, struct bytes key, int64_t now)
 {
     struct kv_slot *slot;
     if (!key.data)
@@ -387,6 +403,8 @@ struct bytes kv_table_get(const struct kv_table *table, struct bytes key, int64_
     uint32_t hash = kv_hash(key);
     block_ref row = kv_find_restoring(table, key, hash);
     if (!row && kv_index_find(table, key, hash, &slot))
+        row = slot->row;
+    if (!row && table->spill && find(table, key, hash, &slot))
         row = slot->row;
     return row ? value_at(table, row, now) : (struct bytes){ NULL, 0 };
 }
@@ -441,6 +459,9 @@ static const struct store_ops store_ops = {
     .expire = ops_expire,
     .read = kv_read_rows,
     .prefetch = ops_prefetch,
+    .attach = kv_spill_attach,
+    .flush = kv_spill_flush,
+    .evict = kv_spill_evict,
 };
 
 struct kv_table *kv_table_create(int64_t ttl_ms, struct undo_log *undo_log)

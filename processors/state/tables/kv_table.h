@@ -13,6 +13,8 @@
  *     kv_expire.c      drops rows whose time to live has ended
  *     kv_scan.c        keeps the rows in the order of their keys
  *     kv_query.c       reads the rows for other programs
+ *     kv_spill.c       moves rows between memory and disk
+ *     kv_merge.c       scans memory and disk together
  */
 #ifndef PROCESSORS_STATE_TABLES_KV_TABLE_H
 #define PROCESSORS_STATE_TABLES_KV_TABLE_H
@@ -32,11 +34,13 @@ enum {
     KV_LOG_PARTS = 16,
     KV_RESTORING = 16,
     KV_PREFETCH_MAX = 256,
+    KV_GROUP_SUFFIX = 20, /* see kv_table.grouped */
+    KV_GROUP_BOUND = 8,
 };
 
 /* A reference to a row that survives changes of the table. It becomes invalid when the row is
  * deleted, unless the deletion is undone. Indexes stay small, because those of deleted rows are
- * reused. */
+ * reused. No handle may be used after the rows were evicted. */
 struct kv_handle {
     uint32_t index, generation;
 };
@@ -78,14 +82,22 @@ struct kv_restoring {
     block_ref row;
 };
 
+/* A range of keys without rows: see kv_merge.c. */
+struct kv_gap {
+    bool exists, endless;
+    struct out low, high;
+};
+
+struct disk_cursor;
 struct kv_leaf;
 struct kv_age;
+struct store_spill;
 
 struct kv_table {
     struct state_store store; /* must be the first member */
     int64_t ttl_ms;           /* 0: rows live for ever */
     int64_t now;              /* the greatest time for which rows were dropped */
-    size_t count;             /* number of rows, including those deleted in this write batch */
+    size_t count;             /* rows in memory, including deleted ones that are still needed */
     struct blocks rows;       /* the memory of the rows: see kv_row.h */
     struct kv_index index;
     size_t row_bytes;    /* size of the changelog, if it had one record for each row */
@@ -107,6 +119,13 @@ struct kv_table {
 
     struct kv_age *ages; /* the times of the rows in each chunk of `rows` */
     size_t age_count, age_capacity;
+
+    struct store_spill *spill; /* the rows on disk; NULL: all rows are in memory */
+    size_t unsaved;            /* about how many rows have changed since the last flush */
+    struct kv_gap gap;
+    /* Set by the owner: each key is the name of a group (spill.h) and KV_GROUP_SUFFIX bytes, and
+     * each bound of a scan is such a name and KV_GROUP_BOUND bytes. Most scans skip the disk. */
+    bool grouped;
 };
 
 struct kv_table *kv_table_create(int64_t ttl_ms, struct undo_log *undo_log);
@@ -117,7 +136,7 @@ void kv_table_done(struct kv_table *table);
 /* Return the value of `key`, aligned to 8 bytes; data is NULL if the key does not exist or if its
  * time to live has ended at `now`. The result is valid until the key changes or the write batch
  * ends. */
-struct bytes kv_table_get(const struct kv_table *table, struct bytes key, int64_t now);
+struct bytes kv_table_get(struct kv_table *table, struct bytes key, int64_t now);
 /* Load the rows of up to KV_PREFETCH_MAX keys into the cache, because they will probably be used
  * soon. Keys can be null, or missing in the table. */
 void kv_table_prefetch(const struct kv_table *table, const struct bytes *keys, size_t count);
@@ -154,13 +173,20 @@ struct kv_scan {
     size_t leaf, at; /* the next row, as of `generation`: a leaf, and an index in the leaf */
     uint64_t generation;
     int64_t now; /* rows whose time to live has ended at this time are left out */
+    /* with rows on disk: */
+    struct disk_cursor *cursor; /* NULL before the first row, and after the last one in the map */
+    struct store_row stored;    /* the row at the cursor */
+    bool stored_taken, ended;
 };
 /* Start to scan the keys from `low` (data NULL: from the first key) up to, but not including,
  * `high`. The bytes of both must stay valid. */
 void kv_scan_begin(
     struct kv_scan *scan, struct kv_table *table, struct bytes low, struct bytes high, int64_t now);
-/* Return the first row after the last one that was returned. Returns false at the end. */
+/* Return the first row after the last one that was returned. Returns false at the end. The row is
+ * valid until the next call. */
 bool kv_scan_next(struct kv_scan *scan, struct store_row *ret);
+/* End a scan, which is needed if the table has rows on disk. Accepts a zeroed or ended scan. */
+void kv_scan_end(struct kv_scan *scan);
 
 /* Drop rows whose time to live has ended at `time`. Some may be left for later calls. The undo log
  * must have no entries for this table. */

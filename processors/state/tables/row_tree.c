@@ -120,6 +120,19 @@ row_ref row_tree_floor(const struct row_log *log, row_ref root, int64_t time, ro
     return found;
 }
 
+row_ref row_tree_ceiling(const struct row_log *log, row_ref root, int64_t time, uint32_t number)
+{
+    struct row_order order = { time, number };
+    row_ref found = ROW_NONE;
+    while (root) {
+        const struct row *at = row_at(log, root);
+        bool before = comes_before(at, order);
+        found = before ? found : root;
+        root = before ? at->newer : at->older;
+    }
+    return found;
+}
+
 row_ref row_tree_next(const struct row_log *log, row_ref root, row_ref ref)
 {
     const struct row *row = row_at(log, ref);

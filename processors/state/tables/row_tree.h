@@ -24,6 +24,8 @@ row_ref row_tree_find(const struct row_log *log, row_ref root, int64_t time, uin
 /* Return the last row whose time is not after `time`, or ROW_NONE. *ret_next is the row after it
  * (the first row, if the result is ROW_NONE), or ROW_NONE. */
 row_ref row_tree_floor(const struct row_log *log, row_ref root, int64_t time, row_ref *ret_next);
+/* Return the first row that does not come before this time and number, or ROW_NONE. */
+row_ref row_tree_ceiling(const struct row_log *log, row_ref root, int64_t time, uint32_t number);
 /* Return the row that follows in the order of the tree, or ROW_NONE. */
 row_ref row_tree_next(const struct row_log *log, row_ref root, row_ref ref);
 

@@ -4,35 +4,41 @@
  * A restart reads the changelog from the oldest row on. So a row that lives for long would keep
  * everything that was written after it. If the records from the oldest row on are much larger than
  * all rows together, each write batch writes old rows again, but not more bytes than it changes.
- * When the write batch is committed, these rows move to the end of the log.
+ * When the write batch is committed, these rows move to the end of the log. For a table with rows
+ * on disk see spill_log.c.
  */
 #include <errno.h>
 
 #include "processors/state/partition_clock.h"
 #include "processors/state/tables/row_tree.h"
-#include "processors/state/tables/timed_table.h"
+#include "processors/state/tables/timed_spill.h"
 
 enum {
     LOG_FACTOR = 2,
-    LOG_BYTES_MIN = 1 << 20,
     AGAIN_BYTES_MAX = 256 << 10, /* for one write batch, unless a single row is larger */
 };
 
-static void write_row(struct timed_table *table, row_ref ref, store_row_fn *each, void *context)
+void timed_write_record(struct timed_table *table, const struct store_row *row, uint32_t number,
+    store_row_fn *each, void *context)
 {
-    const struct row *row = row_at(&table->log, ref);
-    struct store_row record = row_read(row);
+    struct store_row record = *row;
     struct out *key = &table->record_key, *value = &table->record_value;
     key->len = value->len = 0;
     out_bytes(key, record.key.data, record.key.len);
     be_put64(out_add(key, 8), (uint64_t)record.time);
-    be_put32(out_add(key, 4), row_number(row));
+    be_put32(out_add(key, 4), number);
     *out_add(value, 1) = record.value.data != NULL;
     if (record.value.len)
         out_bytes(value, record.value.data, record.value.len);
     record.key = bytes_of(key->data, key->len);
     record.value = bytes_of(value->data, value->len);
     each(context, &record);
+}
+
+static void write_row(struct timed_table *table, row_ref ref, store_row_fn *each, void *context)
+{
+    const struct timed_version version = timed_version_at(table, ref);
+    timed_write_record(table, &version.row, version.number, each, context);
 }
 
 static void undo_again(struct undo_entry *undo)
@@ -62,7 +68,7 @@ static void write_old_rows(struct timed_table *table, store_row_fn *each, void *
 {
     const struct row_log *log = &table->log;
     size_t written = 0, length = log->written - log->segments[log->first].begin;
-    if (length <= LOG_BYTES_MIN + LOG_FACTOR * log->row_bytes) {
+    if (length <= table->short_bytes + LOG_FACTOR * log->row_bytes) {
         table->again_bytes = 0;
         return;
     }
@@ -88,7 +94,9 @@ void timed_each_change(struct state_store *store, store_row_fn *each, void *cont
     struct timed_table *table = timed_table_of(store);
     for (row_ref ref = table->dirty; ref; ref = row_log_next(&table->log, ref))
         write_row(table, ref, each, context);
-    if (table->dirty)
+    if (table->spill)
+        timed_spill_rewrite(table, each, context);
+    else if (table->dirty)
         write_old_rows(table, each, context);
 }
 
@@ -106,6 +114,13 @@ static int replace_row(struct timed_table *table, struct timed_slot *slot, row_r
     return 0;
 }
 
+/* Note that a row of a table with rows on disk has a changelog record at `offset` or later. */
+static void note_record(struct timed_table *table, const struct store_row *row, int64_t offset)
+{
+    enum { SUFFIX_SIZE = 14 }; /* about what a key of the map has in addition */
+    spill_note_records(table->spill, offset, spill_record_size(row) + SUFFIX_SIZE, row->time);
+}
+
 void timed_clear_changes(struct state_store *store)
 {
     struct timed_table *table = timed_table_of(store);
@@ -117,6 +132,12 @@ void timed_clear_changes(struct state_store *store)
             (void)replace_row(
                 table, timed_find(table, row.key), table->again[i], &row, store->log_next);
     }
+    for (row_ref ref = table->dirty; ref && table->spill; ref = row_log_next(&table->log, ref)) {
+        const struct store_row row = row_read(row_at(&table->log, ref));
+        note_record(table, &row, store->log_next);
+    }
+    if (table->spill)
+        spill_clear_changes(table->spill);
     table->again_count = 0;
     table->dirty = ROW_NONE;
     store->dirty_bytes = 0;
@@ -139,6 +160,8 @@ int timed_restore(struct state_store *store, const struct store_row *record, int
     uint32_t number = be_get32(record->key.data + key_len + 8);
     if (!partition_time_valid(row.time))
         return -EBADMSG;
+    if (table->spill)
+        note_record(table, &row, offset);
     struct timed_slot *slot = timed_find_or_add(table, row.key);
     row_ref old = row_tree_find(&table->log, slot->root, row.time, number);
     int r = 0;
@@ -153,6 +176,11 @@ int timed_restore(struct state_store *store, const struct store_row *record, int
 
 int64_t timed_changelog_start(const struct state_store *store)
 {
-    const struct row_log *log = &container_of_const(store, struct timed_table, store)->log;
+    const struct timed_table *table = container_of_const(store, struct timed_table, store);
+    const struct row_log *log = &table->log;
+    if (table->spill && spill_changelog_start(table->spill) != INT64_MAX)
+        return spill_changelog_start(table->spill);
+    if (table->spill)
+        return table->dirty ? store->log_next : INT64_MAX;
     return log->row_count ? log->segments[log->first].offset : INT64_MAX;
 }

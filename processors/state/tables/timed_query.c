@@ -13,9 +13,9 @@
 
 #include "processors/state/store_read.h"
 #include "processors/state/tables/row_tree.h"
-#include "processors/state/tables/timed_table.h"
+#include "processors/state/tables/timed_spill.h"
 
-enum { CURSOR_PLACE, CURSOR_TIME, CURSOR_NUMBER, HASH_BITS = 32 };
+enum { HASH_BITS = 32 };
 
 static uint32_t reverse_bits(uint32_t bits)
 {
@@ -25,7 +25,7 @@ static uint32_t reverse_bits(uint32_t bits)
     return __builtin_bswap32(bits);
 }
 
-static uint64_t place_of(struct bytes key)
+uint64_t timed_place_of(struct bytes key)
 {
     uint64_t hash = XXH3_64bits(key.data, key.len);
     return (uint64_t)reverse_bits((uint32_t)hash) << HASH_BITS | hash >> HASH_BITS;
@@ -40,7 +40,7 @@ static row_ref find_in_slot(
     for (size_t at = slot; table->slots[at].root; at = (at + 1) & mask) {
         if ((table->slots[at].hash & mask) != slot)
             continue;
-        uint64_t place = place_of(row_key(row_at(&table->log, table->slots[at].root)));
+        uint64_t place = timed_place_of(row_key(row_at(&table->log, table->slots[at].root)));
         if (place < from || (found && place >= *ret_place))
             continue;
         found = table->slots[at].root;
@@ -56,15 +56,15 @@ static row_ref find_next_key(const struct timed_table *table, struct store_read 
     int bits = __builtin_ctzll(table->slot_count);
     uint64_t *cursor = read->cursor.at, place = 0;
     for (; read->effort > 0; read->effort--) {
-        uint32_t slot = reverse_bits((uint32_t)(cursor[CURSOR_PLACE] >> HASH_BITS)) &
+        uint32_t slot = reverse_bits((uint32_t)(cursor[TIMED_CURSOR_PLACE] >> HASH_BITS)) &
                         (uint32_t)(table->slot_count - 1);
-        row_ref root = find_in_slot(table, slot, cursor[CURSOR_PLACE], &place);
+        row_ref root = find_in_slot(table, slot, cursor[TIMED_CURSOR_PLACE], &place);
         if (root) {
-            if (place != cursor[CURSOR_PLACE])
+            if (place != cursor[TIMED_CURSOR_PLACE])
                 read->cursor = (struct state_cursor){ { place } };
             return root;
         }
-        uint64_t next = (cursor[CURSOR_PLACE] >> (64 - bits)) + 1;
+        uint64_t next = (cursor[TIMED_CURSOR_PLACE] >> (64 - bits)) + 1;
         read->done = next == table->slot_count;
         if (read->done)
             break;
@@ -73,21 +73,26 @@ static row_ref find_next_key(const struct timed_table *table, struct store_read 
     return ROW_NONE;
 }
 
-static void return_row(struct store_read *read, const struct row *row)
+void timed_return_row(struct store_read *read, const struct store_row *row)
 {
-    struct store_row found = row_read(row);
     const struct state_row state = {
-        .has = STATE_TIME, .key = found.key, .value = found.value, .time = found.time
+        .has = STATE_TIME, .key = row->key, .value = row->value, .time = row->time
     };
     read->each(read, &state);
+}
+
+static void return_row(struct store_read *read, const struct row *row)
+{
+    const struct store_row found = row_read(row);
+    timed_return_row(read, &found);
 }
 
 /* Return the row of the key's first value after the cursor. */
 static row_ref find_next_value(
     const struct timed_table *table, row_ref root, const struct store_read *read)
 {
-    int64_t time = (int64_t)read->cursor.at[CURSOR_TIME];
-    uint64_t number = read->cursor.at[CURSOR_NUMBER];
+    int64_t time = (int64_t)read->cursor.at[TIMED_CURSOR_TIME];
+    uint64_t number = read->cursor.at[TIMED_CURSOR_NUMBER];
     row_ref next, last = ROW_NONE;
     if (number)
         last = row_tree_find(&table->log, root, time, (uint32_t)number - 1);
@@ -115,8 +120,8 @@ static bool read_values(const struct timed_table *table, row_ref root, struct st
             return false;
         const struct row *row = row_at(&table->log, at);
         return_row(read, row);
-        read->cursor.at[CURSOR_TIME] = (uint64_t)row->time;
-        read->cursor.at[CURSOR_NUMBER] = (uint64_t)row_number(row) + 1;
+        read->cursor.at[TIMED_CURSOR_TIME] = (uint64_t)row->time;
+        read->cursor.at[TIMED_CURSOR_NUMBER] = (uint64_t)row_number(row) + 1;
         read->effort--;
     }
     return true;
@@ -124,17 +129,21 @@ static bool read_values(const struct timed_table *table, row_ref root, struct st
 
 void timed_query(struct state_store *store, struct store_read *read)
 {
-    const struct timed_table *table = timed_table_of(store);
+    struct timed_table *table = timed_table_of(store);
     row_ref root;
+    if (table->spill) {
+        timed_merge_query(table, read);
+        return;
+    }
     if (read->key.data) {
         root = timed_find(table, read->key)->root;
         read->done = !root || read_values(table, root, read);
         return;
     }
     while ((root = find_next_key(table, read)) && read_values(table, root, read)) {
-        read->done = read->cursor.at[CURSOR_PLACE] == UINT64_MAX;
+        read->done = read->cursor.at[TIMED_CURSOR_PLACE] == UINT64_MAX;
         if (read->done)
             return;
-        read->cursor = (struct state_cursor){ { read->cursor.at[CURSOR_PLACE] + 1 } };
+        read->cursor = (struct state_cursor){ { read->cursor.at[TIMED_CURSOR_PLACE] + 1 } };
     }
 }

@@ -5,7 +5,7 @@
  * whose keys are never scanned has no tree.
  */
 #include "processors/state/tables/row_tree.h"
-#include "processors/state/tables/timed_table.h"
+#include "processors/state/tables/timed_spill.h"
 #include "protocol/base/mem.h"
 
 /* ---- the keys in order ----------------------------------------------------------------------- */
@@ -50,6 +50,9 @@ void timed_keys_done(struct timed_table *table)
     struct tree_node *node;
     while ((node = tree_drain(&table->keys)))
         mem_free(container_of(node, struct ordered_key, node));
+    table->keys = (struct tree){ 0 };
+    table->ordered = false;
+    table->keys_bytes = 0;
 }
 
 static void order_keys(struct timed_table *table)
@@ -61,6 +64,15 @@ static void order_keys(struct timed_table *table)
             timed_keys_add(table, row_key(row_at(&table->log, table->slots[i].root)));
     }
     timed_changed(table);
+}
+
+struct bytes timed_key_from(struct timed_table *table, struct bytes key, bool after)
+{
+    if (!table->ordered)
+        order_keys(table);
+    const struct tree_node *node =
+        after ? tree_after(&table->keys, &key) : tree_at(&table->keys, &key);
+    return node ? key_of(node) : bytes_of(NULL, 0);
 }
 
 /* ---- scans ----------------------------------------------------------------------------------- */
@@ -78,9 +90,8 @@ static void seek_scan(struct timed_scan *scan)
     scan->root = scan->low.data ? timed_find(table, scan->low)->root : ROW_NONE;
     if (scan->last)
         scan->next = row_tree_next(&table->log, scan->root, scan->last);
-    else /* begin after the last row whose time is before `from` */
-        (void)row_tree_floor(
-            &table->log, scan->root, scan->from > 0 ? scan->from - 1 : -1, &scan->next);
+    else
+        scan->next = row_tree_ceiling(&table->log, scan->root, scan->from, 0);
 }
 
 void timed_scan_values(struct timed_scan *scan, struct timed_table *table, struct bytes key,
@@ -138,6 +149,8 @@ static bool next_key(struct timed_scan *scan, struct store_row *ret)
 
 bool timed_scan_next(struct timed_scan *scan, struct store_row *ret)
 {
+    if (scan->table->spill)
+        return timed_merge_next(scan, ret);
     if (scan->generation != scan->table->generation)
         seek_scan(scan);
     return scan->of_keys ? next_key(scan, ret) : next_value(scan, ret);

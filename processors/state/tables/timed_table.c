@@ -17,9 +17,10 @@
 
 #include "processors/state/partition_clock.h"
 #include "processors/state/tables/row_tree.h"
+#include "processors/state/tables/timed_spill.h"
 #include "protocol/base/mem.h"
 
-enum { SLOTS_SMALLEST = 64, CHANGE_OVERHEAD = 24 };
+enum { SLOTS_SMALLEST = 64, CHANGE_OVERHEAD = 24, SHORT_BYTES = 1 << 20 };
 
 /* ---- the hash table -------------------------------------------------------------------------- */
 
@@ -82,7 +83,8 @@ void timed_changed(struct timed_table *table)
 {
     table->generation++;
     table->store.bytes = table->log.bytes + table->slot_count * sizeof(struct timed_slot) +
-                         table->again_capacity * sizeof(row_ref) + table->keys_bytes;
+                         table->again_capacity * sizeof(row_ref) + table->keys_bytes +
+                         table->copy_bytes;
 }
 
 struct timed_slot *timed_find_or_add(struct timed_table *table, struct bytes key)
@@ -123,6 +125,15 @@ static void remove_from_key(struct timed_table *table, struct timed_slot *slot, 
     remove_slot(table, slot);
 }
 
+void timed_remove_all(struct timed_table *table)
+{
+    timed_keys_done(table);
+    row_log_done(&table->log);
+    table->slot_count = table->key_count = 0;
+    resize(table, SLOTS_SMALLEST);
+    timed_changed(table);
+}
+
 /* ---- changes --------------------------------------------------------------------------------- */
 
 static size_t record_size(const struct store_row *row)
@@ -160,11 +171,26 @@ static int put(struct timed_table *table, struct timed_slot *slot, const struct 
     return 0;
 }
 
+/* Do what timed_table_put does, for a row that need not come after all rows on disk. */
+static int put_among_stored(struct timed_table *table, const struct store_row *row)
+{
+    struct timed_version before, newest;
+    bool same_time =
+        timed_spill_floor(table, row->key, row->time, &before) && before.row.time == row->time;
+    int r = put(table, timed_find_or_add(table, row->key), row, same_time ? before.number + 1 : 0);
+    if (r || !table->table || !timed_spill_floor(table, row->key, INT64_MAX, &newest) ||
+        newest.row.value.data || newest.row.time == row->time)
+        return r;
+    return put(table, timed_find(table, row->key), &newest.row, newest.number + 1);
+}
+
 int timed_table_put(struct timed_table *table, const struct store_row *row)
 {
     if (!row->key.data || row->key.len > STORE_KEY_MAX || row->value.len > INT32_MAX ||
         !partition_time_valid(row->time))
         return -EINVAL;
+    if (table->spill && row->time <= spill_newest(table->spill))
+        return put_among_stored(table, row);
     const struct row_log *log = &table->log;
     struct timed_slot *slot = timed_find_or_add(table, row->key);
     row_ref next, before = row_tree_floor(log, slot->root, row->time, &next);
@@ -197,9 +223,14 @@ row_ref timed_find_row(const struct timed_table *table, struct bytes key, int64_
     return row;
 }
 
-struct bytes timed_table_get(
-    const struct timed_table *table, struct bytes key, int64_t time, int64_t now)
+struct bytes timed_table_get(struct timed_table *table, struct bytes key, int64_t time, int64_t now)
 {
+    struct timed_version found;
+    if (table->spill && key.data) {
+        bool exists =
+            timed_spill_floor(table, key, time, &found) && !timed_spill_is_gone(table, &found, now);
+        return exists ? found.row.value : (struct bytes){ NULL, 0 };
+    }
     row_ref row = key.data ? timed_find_row(table, key, time, now) : ROW_NONE;
     return row ? row_read(row_at(&table->log, row)).value : (struct bytes){ NULL, 0 };
 }
@@ -258,7 +289,9 @@ static void ops_expire(struct state_store *store, int64_t time)
     struct timed_table *table = timed_table_of(store);
     struct row_log *log = &table->log;
     log->now = time;
-    if (time < table->next_check)
+    if (table->spill) /* the next flush drops the rows in memory */
+        spill_expire(table->spill, time);
+    if (table->spill || time < table->next_check)
         return;
     table->next_check = INT64_MAX;
     for (uint32_t i = log->first; i; i = log->segments[i].next) {
@@ -281,6 +314,7 @@ static void ops_expire(struct state_store *store, int64_t time)
 static void ops_destroy(struct state_store *store)
 {
     struct timed_table *table = timed_table_of(store);
+    timed_spill_done(table);
     timed_keys_done(table);
     row_log_done(&table->log);
     mem_free(table->slots);
@@ -305,6 +339,9 @@ static const struct store_ops store_ops = {
     .changelog_start = timed_changelog_start,
     .expire = ops_expire,
     .read = timed_query,
+    .attach = timed_spill_attach,
+    .flush = timed_spill_flush,
+    .evict = timed_spill_evict,
 };
 
 struct timed_table *timed_table_create(int64_t ttl_ms, bool table, struct undo_log *undo_log)
@@ -314,6 +351,7 @@ struct timed_table *timed_table_create(int64_t ttl_ms, bool table, struct undo_l
     *created = (struct timed_table){ .store = { .ops = &store_ops, .undo_log = undo_log },
         .ttl_ms = ttl_ms,
         .table = table,
+        .short_bytes = SHORT_BYTES,
         .next_check = INT64_MAX };
     resize(created, SLOTS_SMALLEST);
     timed_changed(created);

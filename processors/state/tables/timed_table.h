@@ -27,6 +27,9 @@ struct timed_slot {
     row_ref root; /* the rows of the key (row_tree.h); ROW_NONE: the slot is empty */
 };
 
+struct store_spill;
+struct timed_merge;
+
 struct timed_table {
     struct state_store store; /* must be the first member */
     int64_t ttl_ms;
@@ -40,11 +43,15 @@ struct timed_table {
     /* old rows that this write batch rewrites, and the budget in bytes for rewriting */
     row_ref *again;
     size_t again_count, again_capacity, again_bytes;
-    struct out record_key, record_value; /* memory for a changelog record */
+    size_t short_bytes;                  /* no rewriting while the changelog is this small */
+    struct out record_key, record_value; /* memory for a changelog record, or for keys of the map */
     /* The keys in the order of their bytes. The first scan of keys fills it and sets `ordered`. */
     struct tree keys;
     bool ordered;
     size_t keys_bytes;
+    struct store_spill *spill; /* the rows on disk (timed_spill.h); NULL: all rows are in memory */
+    struct tree copies;        /* rows that lookups have read from disk */
+    size_t copy_bytes;
 };
 
 /* Create an empty table. ttl_ms must not be 0. */
@@ -58,7 +65,7 @@ int timed_table_put(struct timed_table *table, const struct store_row *row) MUST
 /* Return the newest value of `key` whose time is not after `time` and that has not expired at
  * `now`; data is NULL if there is none. Valid until the table changes. */
 struct bytes timed_table_get(
-    const struct timed_table *table, struct bytes key, int64_t time, int64_t now);
+    struct timed_table *table, struct bytes key, int64_t time, int64_t now);
 
 /* A scan in progress. It continues after changes of the table, but must not be used after an undo
  * or the end of the write batch. The bytes of the keys that begin it must stay valid. */
@@ -71,6 +78,9 @@ struct timed_scan {
     uint64_t generation;     /* the state of the table for which the next three are valid */
     row_ref root, next;      /* value scans: the root of the key's rows, and the next row */
     struct tree_node *key;   /* key scans: the next key */
+    /* with rows on disk, in place of the last five: */
+    struct timed_merge *merge; /* NULL before the first row, and at the end */
+    bool ended;
 };
 /* Scan the non-null values of one key, oldest first. Only times t with from <= t < to count. */
 void timed_scan_values(struct timed_scan *scan, struct timed_table *table, struct bytes key,
@@ -79,10 +89,14 @@ void timed_scan_values(struct timed_scan *scan, struct timed_table *table, struc
  * their bytes, each with the value that timed_table_get returns for `time`. */
 void timed_scan_keys(struct timed_scan *scan, struct timed_table *table, struct bytes low,
     struct bytes high, int64_t time, int64_t now);
-/* Return the first row after the last one that was returned. Returns false at the end. */
+/* Return the first row after the last one that was returned. Returns false at the end. The row is
+ * valid until the next call. */
 bool timed_scan_next(struct timed_scan *scan, struct store_row *ret);
+/* End a scan before its last row, which is needed if the table has rows on disk. Accepts a zeroed
+ * or ended scan. */
+void timed_scan_end(struct timed_scan *scan);
 
-/* ---- shared by timed_table.c, timed_scan.c and timed_changelog.c ----------------------------- */
+/* ---- shared by the files timed_*.c ----------------------------------------------------------- */
 
 static inline struct timed_table *timed_table_of(struct state_store *store)
 {
@@ -98,6 +112,8 @@ struct timed_slot *timed_find_or_add(struct timed_table *table, struct bytes key
 /* Add a row to the log and to the rows of its key. Returns ROW_NONE if the log is full. */
 row_ref timed_add_row(struct timed_table *table, struct timed_slot *slot,
     const struct store_row *row, uint32_t number, int64_t offset);
+/* Remove all rows from memory. */
+void timed_remove_all(struct timed_table *table);
 /* Return the row whose value timed_table_get returns, or ROW_NONE. */
 row_ref timed_find_row(
     const struct timed_table *table, struct bytes key, int64_t time, int64_t now);
@@ -108,6 +124,19 @@ bool timed_is_gone(const struct timed_table *table, row_ref row, row_ref next, i
 void timed_keys_add(struct timed_table *table, struct bytes key);
 void timed_keys_remove(struct timed_table *table, struct bytes key);
 void timed_keys_done(struct timed_table *table);
+/* Return the first key in memory from `key` on, or after it; its data is NULL if there is none. */
+struct bytes timed_key_from(struct timed_table *table, struct bytes key, bool after);
+
+/* Pass a row to `each` as a changelog record. */
+void timed_write_record(struct timed_table *table, const struct store_row *row, uint32_t number,
+    store_row_fn *each, void *context);
+
+/* The cursor of a query: see timed_query.c. */
+enum { TIMED_CURSOR_PLACE, TIMED_CURSOR_TIME, TIMED_CURSOR_NUMBER };
+/* Return the rank of a key in a query of the rows in memory. */
+uint64_t timed_place_of(struct bytes key);
+/* Pass a row to a query. */
+void timed_return_row(struct store_read *read, const struct store_row *row);
 
 /* See struct store_ops. */
 void timed_each_change(struct state_store *store, store_row_fn *each, void *context);

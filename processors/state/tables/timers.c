@@ -12,16 +12,20 @@
  *
  * Undoing a change can restore an earlier time, or a timer whose item was dropped. So each change
  * of an existing timer adds an entry to the undo log that adds the item again if it is missing.
+ *
+ * With rows on disk, the queue has the timers that are in memory. Before its first timer is used,
+ * all timers on disk that are not later are loaded.
  */
 #include "processors/state/tables/timers.h"
 
 #include <errno.h>
-#include <xxhash.h>
 
 #include "processors/include/millrace/processor.h"
+#include "processors/state/disk/disk_map.h"
 #include "processors/state/store_read.h"
 #include "processors/state/tables/due_queue.h"
 #include "processors/state/tables/kv_table.h"
+#include "processors/state/tables/timer_index.h"
 #include "protocol/base/mem.h"
 
 enum { OUTDATED_MIN = 64 };
@@ -36,9 +40,12 @@ struct task_timers {
     struct kv_table rows;             /* must be the first member */
     const struct store_ops *rows_ops; /* the operations of the plain kv_table */
     struct due_queue queues[TIMER_CLOCKS];
+    /* No timer that is only on disk comes before this time and order; MR_NEVER: there is none. */
+    struct due_item stored[TIMER_CLOCKS];
     struct current_item *current; /* indexed by kv_handle.index */
     size_t current_count, current_capacity;
-    struct out name; /* memory for the name of a timer */
+    struct out outdated; /* see timer_index_note_change */
+    struct out name;     /* memory for the name of a timer */
 };
 
 /* ---- names ----------------------------------------------------------------------------------- */
@@ -113,7 +120,7 @@ static void queue_timer(
         return;
     current->at = at;
     push(timers, &timers->queues[clock_of(row)],
-        &(struct due_item){ at, XXH3_64bits(row->key.data, row->key.len), handle });
+        &(struct due_item){ at, timer_order(row->key), handle });
 }
 
 /* Note that an item has left its queue. */
@@ -147,8 +154,8 @@ static void limit_outdated(struct task_timers *timers, struct due_queue *queue)
 }
 
 /* Drop outdated items until the first item has the same time as its timer, and store that timer in
- * *ret. Returns false if there is no timer. */
-static bool first_timer(struct task_timers *timers, uint16_t clock, struct store_row *ret)
+ * *ret. Returns false if there is no timer in memory. */
+static bool first_in_memory(struct task_timers *timers, uint16_t clock, struct store_row *ret)
 {
     struct due_queue *queue = &timers->queues[clock];
     const struct due_item *first;
@@ -163,6 +170,30 @@ static bool first_timer(struct task_timers *timers, uint16_t clock, struct store
             queue_timer(timers, item.row, ret);
     }
     return false;
+}
+
+static void queue_row(void *context, const struct store_row *row)
+{
+    struct task_timers *timers = context;
+    queue_timer(timers, kv_table_handle(&timers->rows, row->key), row);
+}
+
+static bool is_before(const struct due_item *a, const struct due_item *b)
+{
+    return a->at != b->at ? a->at < b->at : a->order < b->order;
+}
+
+/* Like first_in_memory, for all timers. */
+static bool first_timer(struct task_timers *timers, uint16_t clock, struct store_row *ret)
+{
+    struct due_item *stored = &timers->stored[clock];
+    for (;;) {
+        bool exists = first_in_memory(timers, clock, ret);
+        if (stored->at == MR_NEVER ||
+            (exists && is_before(due_queue_first(&timers->queues[clock]), stored)))
+            return exists;
+        timer_index_load(&timers->rows, clock, stored, queue_row, timers);
+    }
 }
 
 /* ---- changes --------------------------------------------------------------------------------- */
@@ -191,6 +222,8 @@ static int change_timer(struct task_timers *timers, const struct store_row *row)
     } else if (!row->value.data) {
         return 0;
     }
+    if (rows->spill)
+        timer_index_note_change(rows, row->key, &timers->outdated);
     int r = kv_table_put(rows, row);
     if (r || !row->value.data)
         return r;
@@ -217,10 +250,10 @@ int64_t task_timers_next(struct task_timers *timers, uint16_t clock)
     return first_timer(timers, clock, &row) ? time_of(&row) : INT64_MAX;
 }
 
-int64_t task_timers_last(const struct task_timers *timers, uint16_t clock)
+int64_t task_timers_last(struct task_timers *timers, uint16_t clock)
 {
     const struct due_queue *queue = &timers->queues[clock];
-    int64_t last = INT64_MIN;
+    int64_t last = timers->rows.spill ? timer_index_last(&timers->rows, clock) : INT64_MIN;
     for (size_t i = 0; i < queue->count; i++) {
         struct store_row row;
         if (kv_table_row(&timers->rows, queue->items[i].row, &row) && time_of(&row) > last)
@@ -253,13 +286,21 @@ struct state_store *task_timers_store(struct task_timers *timers)
     return &timers->rows.store;
 }
 
-static void ops_destroy(struct state_store *store)
+static void free_queues(struct task_timers *timers)
 {
-    struct task_timers *timers = timers_of(store);
     for (size_t i = 0; i < TIMER_CLOCKS; i++)
         due_queue_done(&timers->queues[i]);
     mem_free(timers->current);
+    timers->current = NULL;
+    timers->current_count = timers->current_capacity = 0;
+}
+
+static void ops_destroy(struct state_store *store)
+{
+    struct task_timers *timers = timers_of(store);
+    free_queues(timers);
     out_done(&timers->name);
+    out_done(&timers->outdated);
     timers->rows_ops->destroy(store); /* frees `timers`, too */
 }
 
@@ -286,10 +327,12 @@ static bool is_timer(const struct store_row *row)
 static int ops_restore(struct state_store *store, const struct store_row *row, int64_t offset)
 {
     struct task_timers *timers = timers_of(store);
+    if (timers->rows.spill)
+        timer_index_note_change(&timers->rows, row->key, &timers->outdated);
     int r = is_timer(row) ? timers->rows_ops->restore(store, row, offset) : -EBADMSG;
     if (r || !row->value.data)
         return r;
-    queue_timer(timers, kv_table_handle(&timers->rows, row->key), row);
+    queue_row(timers, row);
     limit_outdated(timers, &timers->queues[clock_of(row)]);
     return 0;
 }
@@ -326,6 +369,33 @@ static struct bytes ops_own_key(struct bytes name)
     return bytes_of(name.data + TIMER_NAME_HEAD, name.len - TIMER_NAME_HEAD);
 }
 
+static int ops_attach(struct state_store *store, struct disk_map *map)
+{
+    struct task_timers *timers = timers_of(store);
+    for (size_t i = 0; i < TIMER_CLOCKS && disk_map_meta(map).data; i++)
+        timers->stored[i] = (struct due_item){ .at = INT64_MIN };
+    return timers->rows_ops->attach(store, map);
+}
+
+static void ops_flush(struct state_store *store)
+{
+    timer_index_flush(&timers_of(store)->rows, &timers_of(store)->outdated);
+}
+
+static void ops_evict(struct state_store *store, size_t keep)
+{
+    struct task_timers *timers = timers_of(store);
+    if (store->bytes <= keep)
+        return;
+    for (size_t i = 0; i < TIMER_CLOCKS; i++) {
+        const struct due_item *first = due_queue_first(&timers->queues[i]);
+        if (first && is_before(first, &timers->stored[i]))
+            timers->stored[i] = *first;
+    }
+    free_queues(timers);
+    timers->rows_ops->evict(store, keep);
+}
+
 static const struct store_ops timers_ops = {
     .own_key = ops_own_key,
     .destroy = ops_destroy,
@@ -334,6 +404,9 @@ static const struct store_ops timers_ops = {
     .restore = ops_restore,
     .changelog_start = ops_changelog_start,
     .read = ops_read,
+    .attach = ops_attach,
+    .flush = ops_flush,
+    .evict = ops_evict,
 };
 
 struct task_timers *task_timers_create(struct undo_log *undo_log)
@@ -342,5 +415,7 @@ struct task_timers *task_timers_create(struct undo_log *undo_log)
     kv_table_init(&timers->rows, undo_log);
     timers->rows_ops = timers->rows.store.ops;
     timers->rows.store.ops = &timers_ops;
+    for (size_t i = 0; i < TIMER_CLOCKS; i++)
+        timers->stored[i].at = MR_NEVER;
     return timers;
 }

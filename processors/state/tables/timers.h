@@ -32,8 +32,9 @@ struct state_store *task_timers_store(struct task_timers *timers);
 int task_timers_set(struct task_timers *timers, const struct timer_entry *timer) MUST_CHECK;
 /* Return the time of the next timer of a clock; INT64_MAX if there is none. */
 int64_t task_timers_next(struct task_timers *timers, uint16_t clock);
-/* Return the time of the last timer of a clock; INT64_MIN if there is none. Looks at all timers. */
-int64_t task_timers_last(const struct task_timers *timers, uint16_t clock);
+/* Return the time of the last timer of a clock; INT64_MIN if there is none. Looks at all timers in
+ * memory. */
+int64_t task_timers_last(struct task_timers *timers, uint16_t clock);
 /* Remove the first timer of the clock whose time is `until` or earlier. Timers are ordered by time,
  * those with equal times by a hash of their names. So the order does not depend on when they were
  * set, and is the same after a restart. ret->key is valid until the write batch ends. */
