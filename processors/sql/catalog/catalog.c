@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "processors/sql/catalog/declaration.h"
+#include "processors/sql/language/as_of.h"
 #include "processors/sql/language/dialect.h"
 #include "processors/sql/language/eval.h"
 #include "processors/sql/language/names.h"
@@ -61,6 +62,7 @@ struct reading {
         struct bytes name;
         struct sql_place place; /* of the name, or of the view in the statement that leads to it */
         bool declared;
+        bool as_of; /* it is joined FOR SYSTEM_TIME AS OF */
     } * names;
     size_t count;
     struct sql_place view_place; /* while the names of a view are added */
@@ -72,12 +74,14 @@ static void add_name(void *context, const struct sql_from *from)
     if (from->schema.len || reading->count > SQL_FROM_MAX || reading->arena.used > SQL_TREE_MAX)
         return; /* the binder refuses so many */
     for (size_t i = 0; i < reading->count; i++) {
-        if (word_same(reading->names[i].name, from->name))
-            return;
+        if (!word_same(reading->names[i].name, from->name))
+            continue;
+        reading->names[i].as_of |= from->as_of != NULL;
+        return;
     }
     *SQL_APPEND(&reading->arena, reading->names, reading->count) =
         (struct read_name){ sql_copy(&reading->arena, from->name),
-            reading->view_place.end ? reading->view_place : from->place };
+            reading->view_place.end ? reading->view_place : from->place, .as_of = from->as_of };
 }
 
 /* Return whether the PRIMARY KEY of an entry lacks the ROW_NUMBER that its records' keys have.
@@ -231,13 +235,31 @@ bool sql_catalog_script(const struct sql_catalog *catalog, const struct sql_entr
     return made;
 }
 
+/* Check the tables that a query joins FOR SYSTEM_TIME AS OF. Returns false after an error. */
+static bool check_histories(
+    const struct sql_catalog *catalog, const struct sql_query *query, struct sql_error *error)
+{
+    struct reading reading;
+    read_names(&reading, catalog, query, NULL, false);
+    for (size_t i = 0; i < reading.count; i++) {
+        struct sql_entry entry;
+        if (!reading.names[i].as_of || !sql_catalog_find(catalog, reading.names[i].name, &entry))
+            continue;
+        sql_check_history(entry.statement, reading.names[i].place, error);
+        sql_entry_done(&entry);
+    }
+    arena_done(&reading.arena);
+    return !*error->text;
+}
+
 bool sql_catalog_check(const struct sql_catalog *catalog, const struct sql_statement *statement,
     struct bytes text, int (*check)(struct bytes script, struct out *ret, struct sql_error *error),
     struct out *ret, struct sql_error *error)
 {
     struct out script = { 0 };
     struct sql_place place = statement->place;
-    bool declared = declare(catalog, statement, !sql_is_dialect_7(text), &script, error);
+    bool declared = declare(catalog, statement, !sql_is_dialect_7(text), &script, error) &&
+                    check_histories(catalog, statement->query, error);
     out_bytes(&script, text.data, text.len);
     if (declared && check(bytes_of(script.data, script.len), ret, error)) {
         uint32_t before = (uint32_t)script.len - (place.end - place.at);

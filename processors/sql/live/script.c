@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "processors/sql/language/as_of.h"
 #include "processors/sql/language/dialect.h"
 #include "processors/sql/language/names.h"
 #include "processors/sql/language/parse.h"
@@ -107,6 +108,20 @@ static void rename_duplicates(struct sql_script *script, struct sql_query *query
     }
 }
 
+struct history_check {
+    const struct sql_script *script;
+    struct sql_error *error;
+};
+
+static void check_history(void *context, const struct sql_from *from)
+{
+    const struct history_check *check = context;
+    for (size_t i = 0; from->as_of && i < check->script->query_count; i++) {
+        if (word_same(check->script->queries[i]->name, from->name))
+            sql_check_history(check->script->queries[i], from->place, check->error);
+    }
+}
+
 static void add_statement(struct sql_script *script, struct sql_statement *statement,
     struct bytes text, struct sql_error *error)
 {
@@ -145,6 +160,7 @@ static void add_statement(struct sql_script *script, struct sql_statement *state
     if (*error->text ||
         sql_bind(&script->arena, statement->query, &names, &script->prepared, error))
         return;
+    sql_each_name(statement->query, check_history, &(struct history_check){ script, error });
     if (statement->kind == STATEMENT_CREATE_AS)
         rename_duplicates(script, statement->query);
     live_flatten(script, statement->query, error);
