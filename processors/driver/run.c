@@ -47,7 +47,9 @@ static int count_partitions(struct driver *driver, struct run_processor *process
     }
     int32_t tasks = module_task_count(processor->declaration, most);
     processor->task_count = (uint32_t)tasks;
-    return targets_check_joined(
+    if (targets_check_joined(settings, partitions, tasks, driver->reason, sizeof(driver->reason)))
+        return -EINVAL;
+    return targets_check_tables(
         settings, partitions, tasks, driver->reason, sizeof(driver->reason));
 }
 

@@ -198,6 +198,7 @@ void processor_start(struct processor *processor)
     processor->state = PROCESSOR_RUNNING;
     rescale_open(processor);
     int32_t count = processor->task_count = processor_task_count(processor);
+    processor_warn_of_partitions(processor);
     processor_set_workers(processor, (size_t)count);
     processor->runners = mem_zalloc((size_t)count, sizeof(struct runner *));
     for (int32_t i = 0; i < count; i++)

@@ -97,8 +97,11 @@ int32_t processor_task_count(const struct processor *processor);
 /* Return whether task `index` of `tasks` reads this partition of an input. */
 bool processor_task_reads(
     const struct processor *processor, int32_t tasks, int32_t index, const struct log *log);
-/* Check the limit of tasks, and that inputs with MR_IN_COPARTITION have equally many partitions. */
+/* Check the limit of tasks, and that inputs with MR_IN_COPARTITION have equally many partitions.
+ * Check the same for the streams and tables of a processor that has not run before. */
 int processor_check_partitions(struct processor *processor) MUST_CHECK;
+/* Set or clear the warning about streams and tables whose partitions do not fit. */
+void processor_warn_of_partitions(struct processor *processor);
 /* Check that the declared stores can continue with the stored state, if there is any. */
 int processor_check_checkpoints(struct processor *processor) MUST_CHECK;
 /* Add the missing outputs to `writes`. */

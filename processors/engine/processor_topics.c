@@ -150,13 +150,34 @@ bool processor_task_reads(
     return log->topic->log_count % tasks == 0 && log->partition % tasks == index;
 }
 
+static void count_partitions(const struct processor *processor, int32_t ret[MODULE_TOPICS_MAX])
+{
+    struct partition_search search = { .count = 0 };
+    for (size_t i = 0; i < processor->settings.input_count; i++)
+        ret[i] = input_partitions(&search, processor, processor->settings.inputs[i]);
+}
+
+void processor_warn_of_partitions(struct processor *processor)
+{
+    int32_t partitions[MODULE_TOPICS_MAX];
+    char text[PROCESSORS_ERROR_SIZE];
+    count_partitions(processor, partitions);
+    if (targets_check_tables(
+            &processor->settings, partitions, processor->task_count, text, sizeof(text)))
+        processor_warn(processor, "partitions", "%s", text);
+    else
+        warnings_clear(&processor->warnings, "partitions");
+}
+
 int processor_check_partitions(struct processor *processor)
 {
     const struct task_settings *settings = &processor->settings;
-    struct partition_search search = { .count = 0 };
     int32_t partitions[MODULE_TOPICS_MAX], tasks = processor_task_count(processor);
-    for (size_t i = 0; i < settings->input_count; i++)
-        partitions[i] = input_partitions(&search, processor, settings->inputs[i]);
+    bool is_new = processor->unsaved && !processor_has_state(processor->owner, processor->name);
+    count_partitions(processor, partitions);
+    if (is_new && targets_check_tables(
+                      settings, partitions, tasks, processor->reason, sizeof(processor->reason)))
+        return -EINVAL;
     if (!processor->rescale && targets_check_joined(settings, partitions, tasks, processor->reason,
                                    sizeof(processor->reason)))
         return -EINVAL;

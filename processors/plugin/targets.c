@@ -64,6 +64,12 @@ int targets_check(const struct task_settings *settings, char *const *targets, si
     return 0;
 }
 
+/* Return whether a key reaches the same task in two topics with these numbers of partitions. */
+static bool reach_same_task(int32_t a, int32_t b, int32_t tasks)
+{
+    return a == b || (a % tasks == 0 && b % tasks == 0);
+}
+
 int targets_check_joined(const struct task_settings *settings, const int32_t *partitions,
     int32_t tasks, char *error, size_t error_size)
 {
@@ -72,11 +78,30 @@ int targets_check_joined(const struct task_settings *settings, const int32_t *pa
         if (!(settings->processor->inputs[i]->flags & MR_IN_COPARTITION))
             continue;
         first = i < first ? i : first;
-        if (partitions[i] != partitions[first] &&
-            (partitions[i] % tasks || partitions[first] % tasks)) {
+        if (!reach_same_task(partitions[i], partitions[first], tasks)) {
             (void)snprintf(error, error_size,
                 "topics '%s' and '%s' must have the same number of partitions, but have %d and %d",
                 settings->inputs[first], settings->inputs[i], partitions[first], partitions[i]);
+            return -EINVAL;
+        }
+    }
+    return 0;
+}
+
+int targets_check_tables(const struct task_settings *settings, const int32_t *partitions,
+    int32_t tasks, char *error, size_t error_size)
+{
+    const mr_in_decl *const *inputs = settings->processor->inputs;
+    for (size_t stream = 0; stream < settings->input_count; stream++) {
+        for (size_t table = 0; table < settings->input_count; table++) {
+            if (inputs[stream]->role != MR_IN_STREAM || inputs[table]->role != MR_IN_TABLE ||
+                reach_same_task(partitions[stream], partitions[table], tasks))
+                continue;
+            (void)snprintf(error, error_size,
+                "the stream '%s' has %d partition%s and the table '%s' has %d, so lookups miss "
+                "rows; give both the same number, or use MR_IN_GLOBAL or MR_P_ONE_TASK",
+                settings->inputs[stream], partitions[stream], partitions[stream] == 1 ? "" : "s",
+                settings->inputs[table], partitions[table]);
             return -EINVAL;
         }
     }

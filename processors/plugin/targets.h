@@ -19,5 +19,8 @@ int targets_check(const struct task_settings *settings, char *const *targets, si
  * the partition count of each input. Returns 0, or -EINVAL with a message in `error`. */
 int targets_check_joined(const struct task_settings *settings, const int32_t *partitions,
     int32_t tasks, char *error, size_t error_size) MUST_CHECK;
+/* Check the same for each stream and each input with MR_IN_TABLE. */
+int targets_check_tables(const struct task_settings *settings, const int32_t *partitions,
+    int32_t tasks, char *error, size_t error_size) MUST_CHECK;
 
 #endif

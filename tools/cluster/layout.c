@@ -175,6 +175,21 @@ static int check_at_start(const struct job_processor *processor)
     return EXIT_USAGE;
 }
 
+/* Refuse a new processor whose streams and tables do not fit. For another one, log a warning. */
+static int check_tables(const struct job_processor *processor, bool is_new)
+{
+    char error[JOB_ERROR_SIZE];
+    if (targets_check_tables(&processor->settings, processor->layout.inputs,
+            processor->layout.tasks, error, sizeof(error)) == 0)
+        return EXIT_DONE;
+    if (!is_new) {
+        job_log(LOG_WARNING, "%s: %s", processor->name, error);
+        return EXIT_DONE;
+    }
+    command_error(&processor->job->options->common.settings, "%s: %s", processor->name, error);
+    return EXIT_USAGE;
+}
+
 /* Create the processor's internal output topics if `internals` is set, otherwise the rest. */
 static int open_outputs(
     struct session *session, struct job_processor *processor, bool internals, int32_t partitions)
@@ -204,11 +219,14 @@ static int open_processor(struct session *session, struct job_processor *process
             session, topic, job_writes(processor->job, topic), &layout->inputs[i]);
         most = !is_global(settings, i) && layout->inputs[i] > most ? layout->inputs[i] : most;
     }
-    if (!code && client_partitions(session->rk, processor->checkpoints, session_timeout_ms(session),
-                     &layout->tasks))
+    bool is_new = !code && client_partitions(session->rk, processor->checkpoints,
+                               session_timeout_ms(session), &layout->tasks);
+    if (is_new)
         layout->tasks = module_task_count(settings->processor, most);
     if (!code) /* check before the new topic fixes the number of tasks */
         code = check_at_start(processor);
+    if (!code)
+        code = check_tables(processor, is_new);
     if (!code)
         code = layout_fix_tasks(session, processor->checkpoints, layout->tasks, &layout->tasks);
     for (size_t i = settings->output_count; !code && i < processor->target_count; i++) {
