@@ -31,6 +31,7 @@ processors_sources = isolation_sources + files(
   'engine/rewind.c',
   'engine/runner/conversions.c',
   'engine/runner/globals.c',
+  'engine/runner/journal.c',
   'engine/runner/queries.c',
   'engine/runner/runner.c',
   'engine/runner/runner_announce.c',

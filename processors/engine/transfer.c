@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "processors/engine/processor.h"
+#include "processors/engine/runner/journal.h"
 #include "processors/engine/runner/runner.h"
 #include "processors/loop/saved_task.h"
 #include "protocol/base/mem.h"
@@ -152,6 +153,10 @@ int transfer_export(
         if (store_get(processors->storage, STORE_TASK, bytes_text(key), &value, NULL))
             r = export_task(processors->storage, value, i, transfer, &exact);
         mem_free(key);
+        if (r == 0 && journal_exists(processors->storage, name, i) &&
+            !transfer_is_loaded(processors, name))
+            r = refuse(transfer, -EBUSY,
+                "'%s' has outputs left to write; load it until that is done", name);
     }
     return r;
 }

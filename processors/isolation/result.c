@@ -15,8 +15,9 @@
 #include "protocol/base/numbers.h"
 
 enum {
-    TEXT_MAX = 1024,     /* longest name of a counter, and longest line */
-    BATCHES_MAX = 65536, /* more than a task can produce, as a batch has at least 61 bytes */
+    TEXT_MAX = 1024,         /* longest name of a counter, and longest line */
+    BATCHES_MAX = 1 << 20,   /* enough for the largest write batch in batches of 1 KiB */
+    UNPACKED_MAX = 16 << 20, /* the records of one batch */
 };
 
 /* Times are below this limit, so that the sum of two times can't overflow. */
@@ -26,7 +27,7 @@ enum {
 
 /* HEAD_SIZE limits a result's head without the inputs; most of it is for the list of batches.
  * INPUT_SIZE is the size of one input in the checkpoint, with room for future fields. */
-enum { HEAD_SIZE = 2 << 20, INPUT_SIZE = 200 };
+enum { HEAD_SIZE = 14 << 20, INPUT_SIZE = 200 };
 
 size_t result_head_max(const struct task_result *result)
 {
@@ -148,7 +149,7 @@ static const char *check_batch(
         .keys_required = changelog,
         /* compression can enlarge a batch that was already at the limit */
         .size_max = target->size_max + target->size_max / 64 + 1024,
-        .decompressed_max = RESULT_DATA_MAX,
+        .decompressed_max = target->size_max > UNPACKED_MAX ? target->size_max : UNPACKED_MAX,
         .before_max_ms = INT64_MAX,
         .after_max_ms = INT64_MAX,
     };

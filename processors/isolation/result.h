@@ -15,7 +15,7 @@
 #include "processors/task/proxy.h"
 
 enum {
-    RESULT_DATA_MAX = 4 * TASK_WRITE_BATCH_BYTES_MAX, /* most bytes of record batches */
+    RESULT_DATA_MAX = 3 * TASK_WRITE_BATCH_BYTES_MAX, /* most bytes of record batches */
 };
 
 /* Return the size limit for the head of a result message (channel.h). */

@@ -26,6 +26,8 @@ void task_result_clear(struct task_result *result)
     result->reason[0] = '\0';
     result->failed_at = (struct task_place){ .offset = -1 };
     result->more = false;
+    if (result->sealed.len > TASK_KEPT_BYTES_MAX)
+        out_done(&result->sealed);
     result->sealed.len = result->checkpoint.len = 0;
     result->batch_count = 0;
     for (size_t i = 0; i < result->line_count; i++)

@@ -10,6 +10,7 @@
 
 #include "processors/plugin/input_flags.h"
 #include "processors/task/record_clock.h"
+#include "processors/task/step.h"
 #include "protocol/base/numbers.h"
 
 /* ---- versions -------------------------------------------------------------------------------- */
@@ -40,7 +41,7 @@ void task_keep_versions(struct task *task, const struct task_checkpoint *checkpo
         *versions = (struct task_versions){ *store->spec, *store->spec->decl };
         versions->decl.kind = MR_STORE_TIMED;
         versions->spec.decl = &versions->decl;
-        /* An idle writer does not hold the watermark back, but its next record may be on the way. */
+        /* The watermark passes an idle writer, whose next record may be on the way. */
         versions->spec.ttl_ms = task->settings->idle_ms + 1;
         store->spec = &versions->spec;
         store->rows->ops->destroy(store->rows);

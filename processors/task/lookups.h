@@ -2,7 +2,7 @@
 #ifndef PROCESSORS_TASK_LOOKUPS_H
 #define PROCESSORS_TASK_LOOKUPS_H
 
-#include "processors/task/step.h"
+#include "processors/task/task_internal.h"
 
 /* The description of a key-value table that the task keeps in a timed store. */
 struct task_versions {

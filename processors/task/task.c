@@ -154,6 +154,11 @@ static void finish_write_batch(struct task *task, bool keep)
     for (size_t i = 0; i < task->settings->store_count; i++)
         task->stores[i].rows->ops->clear_changes(task->stores[i].rows);
     undo_log_discard(&task->undo_log);
+    if (task->outputs.bytes > TASK_KEPT_BYTES_MAX) { /* few write batches need so much memory */
+        outputs_done(&task->outputs);
+        undo_log_done(&task->undo_log);
+        outputs_init(&task->outputs, TASK_BATCH_MAX, &task->undo_log);
+    }
     outputs_reset(&task->outputs);
     task->write_batch_sealed = false;
 }
@@ -268,7 +273,7 @@ bool task_is_full(const struct task *task)
     size_t effects_max = TASK_EFFECTS_MAX, bytes_max = task->request.write_batch_bytes;
     /* Early results may be added to a full write batch, so higher limits apply while reporting. */
     if (task->reporting)
-        effects_max *= 2, bytes_max = (bytes_max + task->request.write_batch_bytes_max) / 2;
+        effects_max *= 2, bytes_max = bytes_max / 2 * 5;
     return task_write_batch_bytes(task) >= bytes_max || task->undo_log.count >= effects_max ||
            (!task->reporting &&
                task->counters.records - task->rollback_counters.records >= TASK_RECORDS_MAX);
@@ -294,7 +299,7 @@ int task_check_limits(struct task *task)
             (long long)task->settings->state_bytes_max);
     if (bytes > task->request.write_batch_bytes_max)
         return task_fail_effect(task, FAULT_SIZE, MR_ELIMIT,
-            "the effects of one record are larger than one commit can be (%zu bytes)",
+            "the effects of one record are larger than one write batch can be (%zu bytes)",
             task->request.write_batch_bytes_max);
     if (bytes >= task->request.write_batch_bytes || task->undo_log.count >= TASK_EFFECTS_MAX)
         task_end_call_early(task);

@@ -77,12 +77,12 @@
 #include "processors/task/query.h"
 
 enum {
-    TASK_ARRAY_MAX = 256,                 /* records or rows in one call of the plugin */
-    TASK_RECORDS_MAX = 65536,             /* input records in one write batch */
-    TASK_WRITE_BATCH_BYTES = 1 << 20,     /* a write batch is sealed when it reaches this size */
-    TASK_WRITE_BATCH_BYTES_MAX = 4 << 20, /* limit for the effects of one record */
-    TASK_BATCH_MAX = 512 << 10,           /* largest output record batch */
-    TASK_LINES_MAX = 64,                  /* log lines of one step */
+    TASK_ARRAY_MAX = 256,                   /* records or rows in one call of the plugin */
+    TASK_RECORDS_MAX = 65536,               /* input records in one write batch */
+    TASK_WRITE_BATCH_BYTES = 1 << 20,       /* a write batch is sealed when it reaches this size */
+    TASK_WRITE_BATCH_BYTES_MAX = 256 << 20, /* limit for the effects of one record */
+    TASK_BATCH_MAX = 512 << 10,             /* largest output record batch */
+    TASK_LINES_MAX = 64,                    /* log lines of one step */
     TASK_METRICS_MAX = 32,
     TASK_REASON_SIZE = 512,
 };
@@ -190,7 +190,7 @@ struct task_request {
     int64_t now_ms;           /* wall-clock time */
     int64_t advance_to;       /* the new watermark if all inputs are inactive; or TASK_NO_TIME */
     size_t write_batch_bytes; /* TASK_WRITE_BATCH_BYTES, or less if storage accepts less */
-    size_t write_batch_bytes_max; /* TASK_WRITE_BATCH_BYTES_MAX, or less if storage accepts less */
+    size_t write_batch_bytes_max; /* TASK_WRITE_BATCH_BYTES_MAX */
     /* No more input will come. The task then closes all windows, calls all event timers and `end`,
      * and sets `finished` in the result. */
     bool finish;

@@ -15,10 +15,11 @@
 #include "protocol/kafka/compress.h"
 
 enum {
-    TASK_EFFECTS_MAX = 1 << 19, /* a write batch is sealed after this many effects */
-    TASK_EXTRAS_MAX = 64 << 20, /* decoded headers of one record */
-    TASK_SCANS_MAX = 16,        /* scans open at the same time */
-    TASK_CHANGES_MAX = 4096,    /* changes of tables in one array */
+    TASK_EFFECTS_MAX = 1 << 19,    /* a write batch is sealed after this many effects */
+    TASK_EXTRAS_MAX = 64 << 20,    /* decoded headers of one record */
+    TASK_KEPT_BYTES_MAX = 8 << 20, /* the memory of a larger write batch is not used again */
+    TASK_SCANS_MAX = 16,           /* scans open at the same time */
+    TASK_CHANGES_MAX = 4096,       /* changes of tables in one array */
 };
 
 /* One input partition. */

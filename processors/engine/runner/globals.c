@@ -53,7 +53,8 @@ static void start_waiting(const struct runner *globals)
     struct processor *processor = globals->processor;
     for (size_t i = 0; i < processor->runner_count; i++) {
         struct runner *runner = processor->runners[i];
-        if (runner->state != RUNNER_STARTING || worker_of(runner)->globals != globals)
+        if (runner->state != RUNNER_STARTING || runner->commit != COMMIT_IDLE ||
+            worker_of(runner)->globals != globals)
             continue;
         task_use_global(runner->loop.task, globals->loop.task);
         runner_start_restore(runner);

@@ -10,7 +10,8 @@
  *    that became idle, time that advanced, or a step that stopped at a limit.
  *  - Commit: one log_commit writes the outputs, the changelog records and the checkpoint of a step.
  *    The next step may run before this commit is durable, but its write batch waits until then. So
- *    at most one write batch is in flight, and write batches grow with the load.
+ *    at most one write batch is in flight, and write batches grow with the load. One that is too
+ *    large for log_commit takes several commits (journal.h).
  *  - Finish: a bounded run reads each input only up to a fixed offset. Then steps with `finish`
  *    close all windows, until the task has finished and its last write batch is durable.
  *
@@ -38,9 +39,11 @@
 #include <string.h>
 
 #include "processors/engine/runner/globals.h"
+#include "processors/engine/runner/journal.h"
 #include "processors/engine/runner/queries.h"
 #include "processors/engine/runner/runner.h"
 #include "protocol/base/mem.h"
+#include "protocol/base/numbers.h"
 
 char *runner_key(const struct processor *processor, int32_t index)
 {
@@ -185,7 +188,8 @@ static bool runner_prepare_targets(struct runner *runner)
             return false;
         }
         request->targets[i].partitions = topic->log_count;
-        request->targets[i].size_max = (size_t)topic->config.max_message_bytes;
+        request->targets[i].size_max = (size_t)int64_min(
+            topic->config.max_message_bytes, (int64_t)journal_batch_max(runner->owner->storage));
     }
     if (runner->index == TASK_GLOBAL)
         return true;
@@ -218,8 +222,6 @@ static void runner_step(struct runner *runner, int64_t now)
      * output. */
     request->write_batch_bytes =
         most / 4 < TASK_WRITE_BATCH_BYTES ? most / 4 : TASK_WRITE_BATCH_BYTES;
-    request->write_batch_bytes_max =
-        most < TASK_WRITE_BATCH_BYTES_MAX ? most : TASK_WRITE_BATCH_BYTES_MAX;
     task_loop_begin_step(&runner->loop, clock_wall_ms(runner->owner->platform->clock));
     runner->loop.not_before_ns =
         now + runner->processor->settings.commit_interval_ms * CLOCK_NS_PER_MS;

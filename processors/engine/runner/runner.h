@@ -68,6 +68,11 @@ struct runner {
     struct task_skip *skips;     /* records to skip; the runner owns their `reason` texts */
     size_t skip_count;
     struct write_batch writes;
+    struct runner_journal { /* how far the sealed write batch has come: see journal.h */
+        size_t saved;       /* number of its batches in the journal */
+        bool decided;
+        struct out batches; /* those that `writes` appends */
+    } journal;
     /* `announced` is the last watermark message sent to the task's internal output topics
      * (runner_announce.c). `announcing` is the message in `writes`. */
     struct runner_announced {
@@ -207,6 +212,9 @@ void runner_pause(struct runner *runner, int64_t now);
 
 /* Commit the write batch that a step has sealed, or queue it behind the one in flight. */
 void runner_commit_sealed(struct runner *runner);
+/* Finish the journal that an earlier task has left, and call runner_start then. Returns false if
+ * there is none. */
+bool runner_finish_journal(struct runner *runner);
 /* Try again to commit the sealed write batch, if storage has refused it. */
 void runner_retry_commit(struct runner *runner);
 /* Forget the sealed write batch, if there is one. After a restart, its records are processed

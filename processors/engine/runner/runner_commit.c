@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "processors/engine/runner/conversions.h"
+#include "processors/engine/runner/journal.h"
 #include "processors/engine/runner/runner.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
@@ -61,13 +62,23 @@ static enum durability runner_checkpoint_level(const struct runner *runner)
     return level > DURABILITY_FSYNC ? level : DURABILITY_FSYNC;
 }
 
+static void runner_put_checkpoint(struct runner *runner)
+{
+    const struct out *checkpoint = &runner->loop.result->checkpoint;
+    char *key = runner_key(runner->processor, runner->index);
+    runner_save_writers(runner);
+    write_batch_put(
+        &runner->writes, STORE_TASK, bytes_text(key), bytes_of(checkpoint->data, checkpoint->len));
+    mem_free(key);
+}
+
 /* Put the outputs, the changelog records and the checkpoint of the task into `writes`. Returns
  * false if the runner has failed. */
 static bool runner_build_write_batch(struct runner *runner)
 {
     const struct task_result *result = runner->loop.result;
     write_batch_init(&runner->writes, runner_write_batch_done);
-    for (size_t i = 0; i < result->batch_count; i++) {
+    for (size_t i = runner->journal.saved; i < result->batch_count; i++) {
         const struct sealed_batch *batch = &result->batches[i];
         const char *name = runner->processor->targets[batch->target];
         const struct topic *topic = storage_topic(runner->owner->storage, bytes_text(name));
@@ -83,12 +94,8 @@ static bool runner_build_write_batch(struct runner *runner)
     runner_trim_changelogs(runner);
     runner_trim_inputs(runner);
     runner_add_watermark(runner);
-    runner_save_writers(runner);
     conversions_committing(runner);
-    char *key = runner_key(runner->processor, runner->index);
-    write_batch_put(&runner->writes, STORE_TASK, bytes_text(key),
-        bytes_of(result->checkpoint.data, result->checkpoint.len));
-    mem_free(key);
+    runner_put_checkpoint(runner);
     write_batch_set_put_durability(&runner->writes, runner_checkpoint_level(runner));
     return true;
 }
@@ -98,6 +105,7 @@ static void runner_commit_accepted(struct runner *runner)
     const struct task_result *result = runner->loop.result;
     runner_move_commit(runner, COMMIT_IN_FLIGHT);
     warnings_clear(&runner->loop.warnings, "disk_full");
+    runner->journal = (struct runner_journal){ 0 };
     runner->announced = runner->announcing;
     runner->submitted_counters = result->progress.counters;
     runner->submitted_watermark = result->progress.watermark;
@@ -111,6 +119,7 @@ static void runner_commit_accepted(struct runner *runner)
 static void runner_commit_refused(struct runner *runner, int status)
 {
     write_batch_done(&runner->writes);
+    runner->saved_writers.len = 0;
     if (status == -EAGAIN) {
         runner_move_commit(runner, COMMIT_RING_FULL);
     } else if (status == -ENOSPC && !runner->stopping) {
@@ -128,8 +137,56 @@ static void runner_commit_refused(struct runner *runner, int status)
     }
 }
 
+static bool runner_has_journal(const struct runner *runner)
+{
+    return journal_exists(runner->owner->storage, runner->processor->name, runner->index);
+}
+
+static void runner_journal_done(struct write_batch *writes)
+{
+    struct runner *runner = container_of(writes, struct runner, writes);
+    write_batch_done(writes);
+    bool starts = runner->state == RUNNER_STARTING && runner->commit == COMMIT_IN_FLIGHT;
+    runner_committed(runner);
+    if (starts && !runner->stopping)
+        runner_start(runner);
+}
+
+/* Make the next commit of the journal. A commit without batches ends a large write batch. */
+static void runner_commit_journal(struct runner *runner)
+{
+    struct runner_journal next = runner->journal;
+    bool starting = runner->state == RUNNER_STARTING;
+    write_batch_init(&runner->writes, runner_journal_done);
+    if (starting || next.decided) {
+        journal_play(runner);
+    } else if (next.saved < runner->loop.result->batch_count) {
+        next.saved = journal_save(runner, next.saved);
+    } else {
+        journal_decide(runner);
+        runner_put_checkpoint(runner);
+        next.decided = true;
+    }
+    int status = log_commit(runner->owner->storage, &runner->writes);
+    out_done(&runner->journal.batches);
+    if (status) {
+        runner_commit_refused(runner, status);
+        return;
+    }
+    runner->journal = next;
+    warnings_clear(&runner->loop.warnings, "disk_full");
+    runner_move_commit(runner, COMMIT_IN_FLIGHT);
+    if (!starting || runner_has_journal(runner))
+        runner_move_commit(runner, COMMIT_QUEUED);
+}
+
 static void runner_commit(struct runner *runner)
 {
+    bool played = runner->journal.decided && !runner_has_journal(runner);
+    if (runner->state == RUNNER_STARTING || (journal_is_needed(runner) && !played)) {
+        runner_commit_journal(runner);
+        return;
+    }
     if (!runner_build_write_batch(runner))
         return;
     int status = log_commit(runner->owner->storage, &runner->writes);
@@ -144,6 +201,14 @@ void runner_commit_sealed(struct runner *runner)
     runner_move_commit(runner, runner->commit == COMMIT_IDLE ? COMMIT_SEALED : COMMIT_QUEUED);
     if (runner->commit == COMMIT_SEALED)
         runner_commit(runner);
+}
+
+bool runner_finish_journal(struct runner *runner)
+{
+    if (!runner_has_journal(runner))
+        return false;
+    runner_commit_sealed(runner);
+    return true;
 }
 
 void runner_committed(struct runner *runner)
@@ -162,6 +227,7 @@ void runner_retry_commit(struct runner *runner)
 
 void runner_drop_sealed(struct runner *runner)
 {
+    runner->journal = (struct runner_journal){ 0 };
     if (commit_has_sealed(runner->commit))
         runner_move_commit(
             runner, runner->commit == COMMIT_QUEUED ? COMMIT_IN_FLIGHT : COMMIT_IDLE);

@@ -203,6 +203,7 @@ void runner_start_restore(struct runner *runner)
 
 void runner_start(struct runner *runner)
 {
-    if (runner->state == RUNNER_STARTING && !globals_delay(runner))
+    if (runner->state == RUNNER_STARTING && !runner_finish_journal(runner) &&
+        !globals_delay(runner))
         runner_start_restore(runner);
 }

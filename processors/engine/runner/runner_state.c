@@ -18,7 +18,7 @@ static const struct state_rules {
 } states[RUNNER_STATE_COUNT] = {
     [RUNNER_STARTING] = {
         .next = BIT(RUNNER_RESTORING) | BIT(RUNNER_FAILED) | BIT(RUNNER_ENDING),
-        .commits = BIT(COMMIT_IDLE) },
+        .commits = ANY_COMMIT },
     [RUNNER_RESTORING] = {
         .next = BIT(RUNNER_RUNNING) | BIT(RUNNER_FAILED) | BIT(RUNNER_RESTARTING) |
                 BIT(RUNNER_ENDING),

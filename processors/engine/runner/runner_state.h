@@ -21,7 +21,8 @@
  *                    DISK_FULL
  *
  * A watermark message without a step goes from IDLE to IN_FLIGHT. If a sealed write batch is
- * dropped, QUEUED returns to IN_FLIGHT, and the other states to IDLE.
+ * dropped, QUEUED returns to IN_FLIGHT, and the other states to IDLE. While further commits of a
+ * journal (journal.h) will follow, IN_FLIGHT moves on to QUEUED at once.
  */
 #ifndef PROCESSORS_ENGINE_RUNNER_RUNNER_STATE_H
 #define PROCESSORS_ENGINE_RUNNER_RUNNER_STATE_H
@@ -29,7 +30,7 @@
 #include <stdbool.h>
 
 enum runner_state {
-    RUNNER_STARTING,   /* the task exists; it may wait for the global tables */
+    RUNNER_STARTING,   /* the task exists; it may wait for its journal or the global tables */
     RUNNER_RESTORING,  /* reads its changelogs */
     RUNNER_RUNNING,    /* runs steps */
     RUNNER_FINISHING,  /* a bounded run: the last step has ended, but is not durable yet */

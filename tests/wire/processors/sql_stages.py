@@ -48,7 +48,7 @@ def test_state_does_not_grow():
             assert 2 <= len(rows) <= most, (name, len(rows))
 
 
-def test_a_change_that_is_too_large_stops_the_query():
+def test_a_change_takes_several_commits():
     def show():
         return json.loads(harness.millrace("process", "show", "wide", "--json", broker=broker).stdout)
 
@@ -65,9 +65,17 @@ def test_a_change_that_is_too_large_stops_the_query():
         total = "SELECT SUM(LENGTH(x)) AS n FROM wide"
         harness.wait_until(lambda: ask(total).split() == ["n", "100"], what="the first result")
         sql(broker, "INSERT INTO t VALUES (1, 65536)")
-        harness.wait_until(lambda: show()["state"] == "FAILED", what="the failure")
-        assert "larger than one commit" in ask("SHOW QUERIES") and "RUNNING" not in ask("SHOW QUERIES")
-        assert ask(total).split() == ["n", "100"]
+        harness.wait_until(lambda: ask(total).split() == ["n", "6553600"], what="the changed rows")
+        assert show()["state"] == "RUNNING"
+
+
+def test_as_of_is_refused_for_the_table_of_groups():
+    with harness.Broker() as broker:
+        sql(broker, "CREATE STREAM s (k BIGINT)")
+        sql(broker, "CREATE TABLE g AS SELECT k, COUNT(*) AS n FROM s GROUP BY k")
+        query = "CREATE STREAM o AS SELECT n FROM s JOIN g FOR SYSTEM_TIME AS OF s._ts ON g.k = s.k"
+        done = harness.millrace("sql", "--socket", str(broker.socket), query, check=False)
+        assert done.returncode and b"the query of g writes only the last one" in done.stderr, done
 
 
 if __name__ == "__main__":

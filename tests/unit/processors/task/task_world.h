@@ -174,6 +174,7 @@ static inline void world_start(struct world *world)
             batch++;
         world->fed[i] = batch;
     }
+    task->request.write_batch_bytes_max = 4 << 20; /* so that tests reach the limit quickly */
     for (size_t i = 0; i < task->request.target_count; i++) {
         task->request.targets[i].partitions = world->target_partitions;
         task->request.targets[i].size_max = 1 << 20;

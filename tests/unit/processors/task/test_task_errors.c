@@ -137,7 +137,7 @@ TEST(task_errors, mistakes_of_a_plugin_fail_it_with_a_reason)
         { tells_time, "MR_IN_EVENT_TIME" },
         { newer_out, "members newer than" },
         { large_record, "larger than the topic accepts" },
-        { large_unit, "larger than one commit can be" },
+        { large_unit, "larger than one write batch can be" },
     };
     static const struct world_record records[] = { { 1, "k1", "a" }, { 2, "k2", "b" } };
     for (size_t i = 0; i < ARRAY_COUNT(wrongs); i++) {
@@ -210,7 +210,7 @@ static const struct fault faults[] = {
     { 'p', "emit: partition 7 of output 'out', which has 1" },
     { 'h', "emit: the key of header 0 is missing" },
     { 'l', "a record for out is larger than the topic accepts" },
-    { 'c', "the effects of one record are larger than one commit can be" },
+    { 'c', "the effects of one record are larger than one write batch can be" },
     { 'o', "add: the count of a key of store 'sums' overflows" },
     { 'e', "event_time: -5 is not a valid timestamp" },
 };

@@ -1,4 +1,4 @@
-/* Tables whose records write one key in several ways, and changes that are too large. */
+/* Tables whose records write one key in several ways, and changes with many results. */
 #include "processors/sql/language/token.h"
 #include "protocol/base/mem.h"
 #include "tests/test.h"
@@ -107,8 +107,8 @@ TEST(live_tables, select_one_row_for_each_key)
     sql_topics_done(&topics);
 }
 
-/* The last change would write 100 rows of 64 KiB. */
-TEST(live_tables, stop_at_a_change_that_is_too_large)
+/* The last change writes 100 rows of 64 KiB. */
+TEST(live_tables, follow_a_change_with_many_results)
 {
     static const char *const firsts[] = { "f", "(SELECT DISTINCT k, id FROM f) f" };
     struct sql_topics topics;
@@ -125,13 +125,26 @@ TEST(live_tables, stop_at_a_change_that_is_too_large)
                                                "FROM %s JOIN t ON t.id = f.id",
             firsts[i]);
         char *records = sql_test_live(&topics, script, FORM_TABLE);
-        const char *error = strstr(records, "error: ");
-        cr_expect(error && strstr(error, "larger than one commit") &&
-                      strstr(error, "t-0 at offset 1") && !strstr(error, "are skipped"),
-            "%s\n%s", firsts[i], error ? error : "no error");
-        cr_expect(!strstr(records, "xx"), "a part of the change is written");
+        size_t changed = 0;
+        for (char *line = strtok(records, "\n"); line; line = strtok(NULL, "\n"))
+            changed += strlen(line) > 65536;
+        cr_expect_eq(changed, 100, "%s: %zu", firsts[i], changed);
         mem_free(records);
         mem_free(script);
     }
+    sql_topics_done(&topics);
+}
+
+TEST(live_tables, refuse_as_of_for_the_table_of_groups)
+{
+    struct sql_topics topics;
+    fill(&topics);
+    char *records = sql_test_live(&topics,
+        DECLARATIONS "CREATE TABLE g AS SELECT id, COUNT(*) AS n FROM s GROUP BY id;"
+                     "CREATE STREAM o AS SELECT n FROM s JOIN g FOR SYSTEM_TIME AS OF s._ts "
+                     "ON g.id = s.id",
+        FORM_TABLE);
+    cr_expect(strstr(records, "the query of g writes only the last one"), "%s", records);
+    mem_free(records);
     sql_topics_done(&topics);
 }
