@@ -144,6 +144,7 @@ processors_sources = isolation_sources + files(
   'task/migrate.c',
   'task/migrate_rows.c',
   'task/outputs.c',
+  'task/pending.c',
   'task/query.c',
   'task/state.c',
   'task/tables.c',

@@ -289,6 +289,7 @@ static void store_checkpoint(struct task *task, const struct task_checkpoint *ch
     for (size_t i = 0; i < progress->input_count; i++) {
         progress->inputs[i].position = checkpoint->inputs[i].position;
         progress->inputs[i].time = checkpoint->inputs[i].time;
+        task_set_pending(task, i, checkpoint->inputs[i].pending);
         pass_chunks(task_reader(task, false, i), checkpoint->inputs[i].position);
     }
     for (size_t i = 0; i < progress->store_count; i++) {

@@ -42,6 +42,16 @@ void task_seek(struct task *task, size_t input, int64_t position)
 {
     input_reader_init(&task->inputs[input].reader, position);
     task->result.progress.inputs[input].position = position;
+    task_set_pending(task, input, bytes_of(NULL, 0));
+}
+
+void task_set_pending(struct task *task, size_t input, struct bytes saved)
+{
+    if (saved.len || task->pending.slot == input) {
+        task->result.progress.inputs[task->pending.slot].pending = bytes_of(NULL, 0);
+        task_pending_set(&task->pending, input, saved);
+    }
+    task->result.progress.inputs[input].pending = bytes_of(task->pending.saved.data, saved.len);
 }
 
 size_t task_find_input(const struct task *task, const struct task_place *place)

@@ -150,6 +150,14 @@ static enum step_result handle_failed_effect(struct task *task, int verdict, uin
  * `next` is the number of records that the plugin has taken with mr_next. */
 static enum step_result handle_verdict(struct task *task, int verdict, uint32_t next)
 {
+    bool again = verdict == MR_AGAIN && !task->sticky && next && task->again_at == next;
+    task->again_at = 0;
+    if (again) {
+        (void)task_update_watermark(task); /* it stands still from now on */
+        task->call_max = next - 1;
+        return STEP_FULL;
+    }
+    task->pending.saved.len = 0;
     if (task->sticky)
         return handle_failed_effect(task, verdict, next);
     if (next > task->call_max || next < task->call_from || next < task->current)
@@ -255,7 +263,7 @@ static bool lacks_headers(const struct task *task, uint32_t index)
 
 enum step_result task_call_batch(struct task *task)
 {
-    uint32_t count = task_count_before_due(task);
+    uint32_t count = task->cursor.data ? 1 : task_count_before_due(task);
     if (count == 0)
         return STEP_OK;
     if (!task->request.skip_count && !task->headers_missing)

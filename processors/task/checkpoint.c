@@ -13,6 +13,7 @@
  *   | u32 stores × { u16 len, name | u16 kind | u16 version | i64 size | i64 step
  *                   | uuid changelog | i64 log_start | i64 closed_end
  *                   | u16 window kind | u8 unreported | i64 old_end | i64 offset }
+ *   | only if an input has a pending record: u32 index of the input | u32 len, the record
  *
  * In version 3, a store ends after `old_end`.
  * Version 2 has no finish_at and finished, an input ends after `log unconfirmed`, and a store after
@@ -75,6 +76,12 @@ void task_checkpoint_write(const struct task_checkpoint *checkpoint, struct out 
         out_u8(out, store->unreported);
         out_u64(out, store->old_end);
         out_u64(out, store->offset_ms);
+    }
+    for (size_t i = 0; i < checkpoint->input_count; i++) {
+        if (!checkpoint->inputs[i].pending.len)
+            continue;
+        out_u32(out, (uint32_t)i);
+        out_sized(out, checkpoint->inputs[i].pending);
     }
 }
 
@@ -139,6 +146,15 @@ static void checkpoint_read_lists(
     }
 }
 
+static void checkpoint_read_pending(struct cursor *from, struct task_checkpoint *checkpoint)
+{
+    uint32_t input = cursor_u32(from);
+    struct bytes pending = cursor_sized(from);
+    from->bad |= input >= checkpoint->input_count || !pending.len;
+    if (!from->bad)
+        checkpoint->inputs[input].pending = pending;
+}
+
 int task_checkpoint_read(struct bytes from, struct task_checkpoint *ret)
 {
     struct cursor cursor = cursor_of(from);
@@ -162,6 +178,8 @@ int task_checkpoint_read(struct bytes from, struct task_checkpoint *ret)
     checkpoint.finish_at = version < 3 ? TASK_NO_TIME : cursor_i64(&cursor);
     checkpoint.finished = version < 3 ? false : cursor_u8(&cursor);
     checkpoint_read_lists(&cursor, version, &checkpoint);
+    if (version > 3 && cursor.left)
+        checkpoint_read_pending(&cursor, &checkpoint);
     if (cursor_end(&cursor)) {
         task_checkpoint_done(&checkpoint);
         return -EBADMSG;

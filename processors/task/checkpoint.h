@@ -46,6 +46,9 @@ struct task_checkpoint_input {
      * others. */
     int64_t first_end;
     int64_t stop_at; /* the input of a bounded run ends at this offset; INT64_MAX: it never ends */
+    /* The record that the plugin has processed in part, at most one in a checkpoint: see pending.c.
+     * The bytes are borrowed, like the names of the stores. Empty: there is none. */
+    struct bytes pending;
 };
 static inline struct task_checkpoint_input task_checkpoint_input_new(int64_t position)
 {

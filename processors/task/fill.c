@@ -58,11 +58,9 @@ static void add_change(struct task *task, struct task_input *input, struct task_
     input_reader_take(&input->reader);
 }
 
-/* Move the next record of the input into the array. */
-static void add_record(struct task *task, struct task_input *input, struct task_order order)
+static inline void append_record(struct task *task, struct task_input *input,
+    const struct record_view *head, struct task_order order, int64_t clock)
 {
-    int64_t clock = input->internal ? record_clock_take(&input->reader.head) : TASK_NO_TIME;
-    const struct record_view *head = &input->reader.head;
     uint32_t flags = task->processor->inputs[input->input]->flags;
     uint32_t i = task->rec_count++;
     task->recs[i] = (mr_rec){
@@ -85,8 +83,15 @@ static void add_record(struct task *task, struct task_input *input, struct task_
         .clock = clock,
     };
     input->in_array = true;
-    input_reader_take(&input->reader);
     task_note_array(task, i);
+}
+
+/* Move the next record of the input into the array. */
+static void add_record(struct task *task, struct task_input *input, struct task_order order)
+{
+    int64_t clock = input->internal ? record_clock_take(&input->reader.head) : TASK_NO_TIME;
+    append_record(task, input, &input->reader.head, order, clock);
+    input_reader_take(&input->reader);
 }
 
 /* Return whether the array must end before the next record of the input `next`. It must if the
@@ -249,7 +254,7 @@ static void prefetch_rows(struct task *task)
     }
 }
 
-enum step_result task_fill_array(struct task *task)
+static void begin_array(struct task *task)
 {
     task->rec_first = task->rec_count = 0;
     task->change_first = task->change_count = 0;
@@ -261,6 +266,18 @@ enum step_result task_fill_array(struct task *task)
         task->inputs[i].array_time = task->inputs[i].time;
         task->inputs[i].in_array = false;
     }
+}
+
+void task_fill_with(struct task *task, struct task_input *input, const struct record_view *record,
+    struct task_order order, int64_t clock)
+{
+    begin_array(task);
+    append_record(task, input, record, order, clock);
+}
+
+enum step_result task_fill_array(struct task *task)
+{
+    begin_array(task);
     queue_build(task);
     while (task->queue_count) {
         const struct task_next *first = &task->queue[0];

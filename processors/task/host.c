@@ -295,6 +295,8 @@ GUARD(int, MR_ELIMIT, task_host_win_add, (mr_task * t, uint16_t store, mr_buf ke
 GUARD(int, MR_ELIMIT, task_host_win_merge, (mr_task * t, uint16_t store, mr_buf key, mr_buf acc), t,
     store, key, acc)
 GUARD(int, MR_ELIMIT, task_host_timer_set, (mr_task * t, const mr_timer *timer), t, timer)
+GUARD(int, 0, task_host_is_full, (mr_task * t), t)
+GUARD(int, MR_FATAL, task_host_again, (mr_task * t, mr_buf cursor), t, cursor)
 GUARD(int64_t, INT64_MIN, host_watermark, (mr_task * t), t)
 GUARD(int64_t, 0, host_current_time, (mr_task * t), t)
 
@@ -322,4 +324,7 @@ const mr_host task_host = {
     .win_merge = guarded_task_host_win_merge,
     .timer_set = guarded_task_host_timer_set,
     .close = task_host_close,
+    .is_full = guarded_task_host_is_full,
+    .again = guarded_task_host_again,
+    .cursor = task_host_cursor,
 };

@@ -30,4 +30,9 @@ int task_host_win_add(mr_task *handle, uint16_t index, mr_buf key, int64_t delta
 int task_host_win_merge(mr_task *handle, uint16_t index, mr_buf key, mr_buf acc);
 int task_host_timer_set(mr_task *handle, const mr_timer *timer);
 
+/* pending.c */
+int task_host_is_full(mr_task *handle);
+int task_host_again(mr_task *handle, mr_buf cursor);
+mr_buf task_host_cursor(mr_task *handle);
+
 #endif

@@ -16,6 +16,8 @@ void task_set_remote(struct task *task, uint64_t number);
 struct input_reader *task_reader(struct task *task, bool changelog, size_t index);
 /* Return the result, to be filled in by the caller instead of task_run. */
 struct task_result *task_edit_result(struct task *task);
+/* Store a copy of an input's `pending` (checkpoint.h) in the task and in its progress. */
+void task_set_pending(struct task *task, size_t input, struct bytes saved);
 /* Reset the fields of a result that belong to one job. */
 void task_result_clear(struct task_result *result);
 

@@ -93,6 +93,8 @@ void task_update_progress(struct task *task)
     for (size_t i = 0; i < task->input_count; i++) {
         progress->inputs[i].position = task->inputs[i].reader.position;
         progress->inputs[i].time = task->inputs[i].time;
+        progress->inputs[i].pending = bytes_of(
+            task->pending.saved.data, task->pending.slot == i ? task->pending.saved.len : 0);
     }
     for (size_t i = 0; i < progress->store_count; i++)
         update_saved_store(&task->stores[i], &progress->stores[i]);

@@ -59,6 +59,15 @@ int64_t task_next_due(const struct task *task);
 
 /* Fill task.recs with the next records, in the order described in task.h. */
 enum step_result task_fill_array(struct task *task);
+/* Make `record` the only one in task.recs. */
+void task_fill_with(struct task *task, struct task_input *input, const struct record_view *record,
+    struct task_order order, int64_t clock);
+
+/* ---- pending.c ------------------------------------------------------------------------------- */
+
+/* Pass the pending record to `batch` again, at the start of a write batch. If the record is still
+ * pending after STEP_OK, its input has not been read yet. */
+enum step_result task_continue_record(struct task *task);
 
 /* ---- call.c ---------------------------------------------------------------------------------- */
 

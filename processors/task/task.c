@@ -144,6 +144,8 @@ void task_add_input(struct task *task, uint16_t input, int32_t partition, struct
         mem_realloc(progress->inputs, task->input_capacity * sizeof(*progress->inputs));
     progress->inputs[last] = (struct task_checkpoint_input){ topic, partition, saved->position,
         saved->time, added->first_end, saved->stop_at };
+    if (saved->pending.len)
+        task_set_pending(task, last, saved->pending);
 }
 
 /* End the current write batch: keep its changes, or undo them. */
@@ -197,6 +199,8 @@ void task_destroy(struct task *task)
     out_done(&task->result.sealed);
     out_done(&task->result.checkpoint);
     out_done(&task->scratch);
+    out_done(&task->pending.saved);
+    out_done(&task->rollback_pending.saved);
     mem_free(task->result.batches);
     mem_free(task->inputs);
     mem_free(task->queue);
@@ -333,6 +337,11 @@ static void resume_reports(struct task *task)
     }
 }
 
+static void copy_pending(struct task_pending *to, const struct task_pending *from)
+{
+    task_pending_set(to, from->slot, bytes_of(from->saved.data, from->saved.len));
+}
+
 static void begin_write_batch(struct task *task)
 {
     if (task->write_batch_sealed)
@@ -340,7 +349,8 @@ static void begin_write_batch(struct task *task)
     task_result_clear(&task->result);
     task_begin_migration(task);
     task->rollback_watermark = task->watermark;
-    task->watermark_max = task->aligns ? task->watermark : INT64_MAX;
+    task->watermark_max = task->aligns || task_is_pending(task) ? task->watermark : INT64_MAX;
+    copy_pending(&task->rollback_pending, &task->pending);
     task->rollback_emission = task->emission;
     task->rollback_counters = task->counters;
     task->rollback_finish_at = task->finish_at;
@@ -375,6 +385,7 @@ static void undo_write_batch(struct task *task)
     if (task->emission.early || task->emission.id.key.data) /* its changes are reported again */
         task->emission = (struct task_emission){ 0 };
     task_undo_migration(task);
+    copy_pending(&task->pending, &task->rollback_pending);
     task->finish_at = task->rollback_finish_at;
     task->end_called = task->rollback_end_called;
     task->result.finished = false;
@@ -419,6 +430,11 @@ static enum step_result next_array(struct task *task)
  * left. */
 static enum step_result fill_write_batch(struct task *task)
 {
+    if (task_is_pending(task)) {
+        enum step_result result = task_continue_record(task);
+        if (result != STEP_OK || task_is_pending(task))
+            return result;
+    }
     for (;;) {
         enum step_result result = task_handle_due(task);
         if (result != STEP_OK)
@@ -462,10 +478,13 @@ static void return_unused_records(struct task *task)
 
 static bool has_changed(const struct task *task)
 {
-    bool changed = task->undo_log.count > 0 ||
-                   task->emission.active != task->rollback_emission.active ||
-                   task->emission.rows_done != task->rollback_emission.rows_done ||
-                   task->end_called != task->rollback_end_called;
+    const struct out *pending = &task->pending.saved, *before = &task->rollback_pending.saved;
+    bool changed =
+        task->undo_log.count > 0 ||
+        !bytes_equal(bytes_of(pending->data, pending->len), bytes_of(before->data, before->len)) ||
+        task->emission.active != task->rollback_emission.active ||
+        task->emission.rows_done != task->rollback_emission.rows_done ||
+        task->end_called != task->rollback_end_called;
     for (size_t i = 0; !changed && i < task->input_count; i++)
         changed = task->inputs[i].reader.position != task->inputs[i].reader.rollback_position;
     return changed;
@@ -505,7 +524,7 @@ static enum step_result task_step(struct task *task)
         result = task_migrate(task);
     if (result == STEP_OK)
         result = fill_write_batch(task);
-    if (result == STEP_OK || result == STEP_FULL) {
+    if ((result == STEP_OK || result == STEP_FULL) && !task_is_pending(task)) {
         enum step_result reported = task_report_changes(task);
         if (reported != STEP_OK)
             result = reported;

@@ -219,8 +219,8 @@ struct task_result {
     size_t metric_count;
 
     /* The positions, times and counters, with inputs and stores in the order of the request. It is
-     * valid before the first job, too. A job changes only `position` and `time` of an input, so the
-     * other fields of an input can be read while a job runs. */
+     * valid before the first job, too. A job changes only `position`, `time` and `pending` of an
+     * input, so the other fields of an input can be read while a job runs. */
     struct task_checkpoint progress;
     /* the watermark at which the next window closes or event timer fires; INT64_MAX: none */
     int64_t next_due;

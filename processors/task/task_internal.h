@@ -106,6 +106,12 @@ enum task_fault {
     FAULT_PROGRAM,
 };
 
+/* The record that the plugin has processed in part: see pending.c. */
+struct task_pending {
+    size_t slot;      /* index in task.inputs */
+    struct out saved; /* empty: there is none */
+};
+
 struct task {
     mr_task handle; /* passed to the plugin; must be the first member */
     const struct task_settings *settings;
@@ -155,6 +161,9 @@ struct task {
         uint64_t evictions; /* of the store, when `rows` was filled */
     } emission, rollback_emission;
     struct window_rows rows;
+    struct task_pending pending, rollback_pending;
+    struct bytes cursor; /* while the pending record is passed again; otherwise null */
+    uint32_t again_at;   /* `current` when the plugin called `again`; 0: it has not */
 
     enum task_callback callback;
     int64_t call_time; /* the current time in `window`, `timer` and `end` */
@@ -193,6 +202,13 @@ struct task {
 
     uint64_t remote; /* see proxy.h */
 };
+
+static inline bool task_is_pending(const struct task *task)
+{
+    return task->pending.saved.len > 0;
+}
+/* Replace the pending record by a copy of `saved`. */
+void task_pending_set(struct task_pending *pending, size_t slot, struct bytes saved);
 
 /* ---- for host calls -------------------------------------------------------------------------- */
 

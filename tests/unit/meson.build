@@ -93,6 +93,7 @@ unit_tests = {
   'processors/engine/rescale/rescale': [engine_dep],
   'processors/engine/runner/conversions': [engine_dep],
   'processors/engine/runner/globals': [engine_dep],
+  'processors/engine/runner/journal': [engine_dep],
   'processors/engine/runner/queries': [engine_dep],
   'processors/engine/runner/restore': [engine_dep],
   'processors/engine/runner/runner_events': [engine_dep],

@@ -1,6 +1,7 @@
 /* Commits a large write batch in parts. See journal.h. */
 #include "processors/engine/runner/journal.h"
 
+#include "protocol/base/cursor.h"
 #include "protocol/base/mem.h"
 
 enum {

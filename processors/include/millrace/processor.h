@@ -135,6 +135,7 @@ extern "C" {
  *             millrace.partition, millrace.offset and millrace.reason (the text given to `fail`).
  *             If it is too large for that topic, its value is left out, or also its key and its own
  *             headers; the header millrace.omitted names what is missing.
+ *   MR_AGAIN  [0.3] Commit, then pass the current record again: see `again` in mr_host.
  *   MR_RETRY  The whole write batch is undone, and the host tries again later: after 100 ms at
  *             first, then after twice as long each time, up to 30 s.
  *   MR_FATAL  The whole write batch is undone, and the processor stops with the reason given to
@@ -143,7 +144,7 @@ extern "C" {
  * and `timer`. The dead letter of a row or a timer has its key and value and the headers
  * millrace.store (or millrace.timer) and millrace.reason.
  */
-enum { MR_OK = 0, MR_DROP = 1, MR_DEAD = 2, MR_RETRY = -1, MR_FATAL = -2 };
+enum { MR_OK = 0, MR_DROP = 1, MR_DEAD = 2, MR_AGAIN = 3, MR_RETRY = -1, MR_FATAL = -2 };
 
 /*
  * Errors that host calls return. All values >= 0 mean success.
@@ -151,7 +152,7 @@ enum { MR_OK = 0, MR_DROP = 1, MR_DEAD = 2, MR_RETRY = -1, MR_FATAL = -2 };
  *              too long, the store has another kind, or the call is not allowed in this callback.
  *   MR_ELIMIT  A limit is exceeded: the record is larger than the output topic accepts
  *              (max.message.bytes), the state is larger than `state.bytes.max`, or the effects of
- *              one record are larger than the largest write batch.
+ *              one record take more than 256 MiB (`again` in mr_host avoids this).
  *   MR_ERANGE  A 64-bit counter would overflow.
  *   MR_ELATE   Not an error, and not sticky: the record was too late for every window. win_add and
  *              win_merge changed nothing, and raised the processor's `late` counter.
@@ -430,6 +431,28 @@ struct mr_host {
     int (*timer_set)(mr_task *, const mr_timer *);
     /* Closes a scan before its end. Accepts NULL. */
     void (*close)(mr_task *, mr_iter *);
+
+    /* ---- [0.3] ---- */
+
+    /* These let one record have any number of effects, in little memory. Without them, its effects
+     * stay in memory until the callback returns. In `batch`:
+     *
+     *     mr_buf from = t->h->cursor(t);
+     *     for (each item from `from` on) {
+     *         if (t->h->is_full(t))
+     *             return t->h->again(t, key of the item);
+     *         mr_emit(...);
+     *     }
+     *
+     * is_full returns whether it is time to commit; 0 for a record of more than 128 KiB. `again`
+     * copies `cursor` (at most 128 KiB) and returns the value for `batch` to return at once:
+     * MR_AGAIN. The host commits the effects and the cursor, and passes the record again, also
+     * after a crash. No other record, window or timer comes in between. `cursor` then returns the
+     * copy; otherwise p is NULL. MR_DROP, MR_DEAD and failures undo only the effects since the last
+     * MR_AGAIN. */
+    int (*is_full)(mr_task *);
+    int (*again)(mr_task *, mr_buf cursor);
+    mr_buf (*cursor)(mr_task *);
 };
 
 enum { MR_LOG_ERROR = 0, MR_LOG_WARNING = 1, MR_LOG_INFO = 2, MR_LOG_DEBUG = 3 };

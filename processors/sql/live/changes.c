@@ -17,6 +17,8 @@
 #include "processors/sql/rows/writer.h"
 #include "processors/task/skipped.h"
 
+enum { CHUNK = 256 };
+
 /* ---- the other tables ------------------------------------------------------------------------ */
 
 static void write_lookup(struct out *to, size_t part, struct bytes key)
@@ -123,18 +125,56 @@ static int replace(struct live_task *task, struct bytes key, const struct sql_re
 
 /* ---- changes --------------------------------------------------------------------------------- */
 
-/* Find the rows of the first table that look up the changed row of another table. They are copied
- * to a list of entries, because a write to the store ends the scan. */
-static void find_rows(struct live_task *task, struct out *ret)
+/* Copy up to CHUNK keys of the index from `from` on, because a write to the store ends the scan.
+ * Returns their number. */
+static size_t find_rows(
+    struct live_task *task, const struct out *from, const struct out *to, struct out *ret)
 {
-    struct out from = { 0 }, to = { 0 };
+    size_t count = 0;
+    mr_iter *rows = live_row_scan(task, from, to);
+    ret->len = 0;
+    for (mr_row row; count < CHUNK && task->task->h->next(task->task, rows, &row); count++)
+        sql_put_entry(ret, bytes_of(row.key.p, row.key.n));
+    task->task->h->close(task->task, rows);
+    return count;
+}
+
+/* Replace the results of the rows of the first table that look up the changed row of another one.
+ * If they are many, this takes several commits: the cursor is the next key of the index. */
+static int replace_referring(struct live_task *task)
+{
+    mr_task *t = task->task;
+    mr_buf cursor = t->h->cursor(t);
+    size_t first = (size_t)task->query->parts[0].input;
+    struct out from = { 0 }, to = { 0 }, found = { 0 };
+    int verdict = MR_OK;
     write_lookup(&from, task->change.part, task->table_key);
     live_row_end(&to, &from);
-    mr_iter *rows = live_row_scan(task, &from, &to);
-    for (mr_row row; task->task->h->next(task->task, rows, &row);)
-        sql_put_entry(ret, bytes_of(row.key.p + from.len, row.key.n - from.len));
+    size_t prefix = from.len;
+    if (cursor.n > prefix)
+        out_bytes(&from, cursor.p + prefix, cursor.n - prefix);
+    for (size_t count = CHUNK; count == CHUNK && verdict == MR_OK;) {
+        count = find_rows(task, &from, &to, &found);
+        struct sql_entries rows = sql_entries_in(&found);
+        struct bytes entry;
+        while (verdict == MR_OK && count && sql_next_entry(&rows, &entry)) {
+            /* The ranks that a change has touched are only in memory. */
+            if (!task->query->plan.top.changes && t->h->is_full(t)) {
+                verdict = t->h->again(t, mr_bytes(entry.data, entry.len));
+                break;
+            }
+            struct bytes key = bytes_of(entry.data + prefix, entry.len - prefix);
+            struct sql_record row = live_table_find(task, first, key, &task->found[0]);
+            verdict = replace(task, key, &row, &row);
+            from.len = prefix;
+            out_bytes(&from, key.data, key.len);
+            *out_add(&from, 1) = 0;
+        }
+    }
     out_done(&from);
     out_done(&to);
+    out_done(&found);
+    return verdict;
 }
 
 int live_change(struct live_task *task, const struct sql_record *record, size_t part)
@@ -151,15 +191,7 @@ int live_change(struct live_task *task, const struct sql_record *record, size_t 
         struct sql_record before = live_table_find(task, first, task->table_key, &task->found[0]);
         verdict = replace(task, task->table_key, &before, &task->change.record);
     } else {
-        struct out found = { 0 };
-        struct bytes key;
-        find_rows(task, &found);
-        struct sql_entries rows = sql_entries_in(&found);
-        while (verdict == MR_OK && found.len && sql_next_entry(&rows, &key)) {
-            struct sql_record row = live_table_find(task, first, key, &task->found[0]);
-            verdict = replace(task, key, &row, &row);
-        }
-        out_done(&found);
+        verdict = replace_referring(task);
     }
     if (verdict == MR_OK && task->touched.len)
         verdict = live_rank_report(task, NULL);

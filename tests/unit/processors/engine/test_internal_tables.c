@@ -192,3 +192,33 @@ TEST(internal_tables, a_timer_finds_the_price_of_its_time)
     expect(engine, "priced", "timer=2\n");
     end(engine);
 }
+
+/* ---- partitions that do not fit -------------------------------------------------------------- */
+
+TEST(internal_tables, a_new_processor_needs_partitions_that_fit)
+{
+    char error[PROCESSORS_ERROR_SIZE];
+    struct engine *engine = begin_lookups(1);
+    engine_add_partitions(engine, "prices", PARTITIONS + 1);
+    cr_assert_eq(engine_load(engine, "builtin:stream", NULL, NULL, error), -EINVAL);
+    cr_assert(strstr(error, "has 4 partitions and the table 'prices' has 5"), "%s", error);
+    end(engine);
+}
+
+TEST(internal_tables, a_running_processor_continues_with_a_warning)
+{
+    struct engine *engine = begin_lookups(1);
+    load(engine, "builtin:stream", NULL);
+    order(engine, 0, START_MS, "o1", "tea");
+    engine_pass(engine, 500);
+    cr_assert_not(engine_has_logged(engine, "so lookups miss rows"));
+    engine_add_partitions(engine, "prices", PARTITIONS + 1);
+    engine_pass(engine, 500);
+    cr_assert(engine_has_logged(engine, "so lookups miss rows"));
+    engine_crash(engine, false);
+    order(engine, 0, START_MS, "o2", "tea");
+    engine_pass(engine, 500);
+    cr_assert_str_eq(engine_info(engine, "look").state, "RUNNING");
+    expect(engine, "priced", "o1=\no2=\n");
+    end(engine);
+}

@@ -148,3 +148,31 @@ TEST(live_tables, refuse_as_of_for_the_table_of_groups)
     mem_free(records);
     sql_topics_done(&topics);
 }
+
+/* The change of t has 6 MB of results, and takes several write batches. */
+TEST(live_tables, write_each_result_of_a_large_change_once)
+{
+    struct sql_topics topics;
+    char key[32];
+    size_t count = 0;
+    sql_topics_init(&topics);
+    for (int i = 0; i < 600; i++) {
+        (void)snprintf(key, sizeof(key), "%03d", i);
+        sql_topics_add(&topics, "f", 0, 1000, key, "{\"id\":1}");
+    }
+    sql_topics_add(&topics, "t", 0, 2000, "1", "{\"v\":10000}");
+    char *records = sql_test_live(&topics,
+        DECLARATIONS
+        "CREATE TABLE o AS SELECT k, REPEAT('x', v) AS x FROM f LEFT JOIN t ON t.id = f.id",
+        FORM_RECORDS);
+    for (char *line = strtok(records, "\n"); line; line = strtok(NULL, "\n")) {
+        if (strlen(line) < 10000)
+            continue;
+        (void)snprintf(key, sizeof(key), "o %03zu ", count);
+        cr_assert(strncmp(line, key, strlen(key)) == 0, "%s: %.20s", key, line);
+        count++;
+    }
+    cr_assert_eq(count, 600);
+    mem_free(records);
+    sql_topics_done(&topics);
+}
