@@ -113,6 +113,9 @@ int stages_timer(struct stage_run *run, const mr_timer *timer)
 
 void *stage_alloc(struct stage_run *run, size_t size)
 {
+    /* A change with many results needs few host calls, but must show that it makes progress. */
+    if (++run->allocations % 1024 == 0)
+        (void)run->task->task->h->is_full(run->task->task);
     return sql_scratch_alloc(&run->task->frame.scratch, size + 1);
 }
 

@@ -85,6 +85,7 @@ struct stage_run {
     bool starts;                     /* the current record is the first one of the query */
     bool has_time;                   /* the engine has the current record's event time */
     int verdict;
+    uint16_t allocations;  /* counted for the watchdog: see stage_alloc */
     struct out key, value; /* for any use within a stage */
 };
 
