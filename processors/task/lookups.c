@@ -66,6 +66,7 @@ int64_t task_version_time(
     timed_scan_values(&later, timed_table_of(store->rows), change->key, time + 1, INT64_MAX, 0);
     while (timed_scan_next(&later, &row))
         time = row.time;
+    timed_scan_end(&later);
     return time;
 }
 
