@@ -38,6 +38,9 @@ static inline struct sessions *sessions_of(struct window_store *store)
 
 /* ---- sessions.c ------------------------------------------------------------------------------ */
 
+/* Update the byte counts that the task reads from the store. An undo changes only those of `rows`,
+ * so they are inexact until the next call. */
+void sessions_count_bytes(struct sessions *sessions);
 /* Add a key that has come into the table, with its list, to the queues. */
 void sessions_queue_key(struct sessions *sessions, struct bytes key, struct bytes list);
 /* Free all keys in memory. */
@@ -50,6 +53,7 @@ void sessions_read_row(struct store_read *read, const struct store_row *row, voi
 /* See struct store_ops. */
 int sessions_attach(struct state_store *store, struct disk_map *map) MUST_CHECK;
 void sessions_flush(struct state_store *store);
+void sessions_evict(struct state_store *store, size_t keep);
 /* Write the changelog records that the table does not know of, and take old keys into the table.
  * Called before the table writes its changes. */
 void sessions_log_spilled(struct sessions *sessions, store_row_fn *each, void *context);

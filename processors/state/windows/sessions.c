@@ -27,9 +27,7 @@ static int64_t closing_time(const struct sessions *sessions, const struct window
     return session_closes(&sessions->base.spec, session->last);
 }
 
-/* Update the byte counts that the task reads from the store. An undo changes only those of `rows`,
- * so they are inexact until the next call. */
-static void update_bytes(struct sessions *sessions)
+void sessions_count_bytes(struct sessions *sessions)
 {
     sessions->base.store.dirty_bytes = sessions->rows.store.dirty_bytes;
     sessions->base.store.bytes = sessions->rows.store.bytes + key_queue_bytes(&sessions->queue) +
@@ -82,7 +80,7 @@ void sessions_queue_key(struct sessions *sessions, struct bytes key, struct byte
     key_queue_add(&sessions->queue, kv_table_handle(&sessions->rows, key));
     if (sessions->base.spec.emit != MR_EMIT_FINAL && session_list_has_changes(list))
         queue_unreported(sessions, key);
-    update_bytes(sessions);
+    sessions_count_bytes(sessions);
 }
 
 /* Return whether the key has a single session, and the record changes only its aggregate and
@@ -141,7 +139,7 @@ static int ops_add(struct window_store *store, const struct window_add *add)
         key_queue_add(&sessions->queue, kv_table_handle(&sessions->rows, add->key));
     if (report)
         queue_unreported(sessions, add->key);
-    update_bytes(sessions);
+    sessions_count_bytes(sessions);
     return WINDOWS_DUE;
 }
 
@@ -201,7 +199,7 @@ static void ops_close(struct window_store *store, const struct window_id *id)
     settle(sessions, id, false);
     if (!id->gone)
         key_queue_close(&sessions->queue, id->row, id->closes);
-    update_bytes(sessions);
+    sessions_count_bytes(sessions);
 }
 
 static void ops_advance(struct window_store *store, int64_t watermark)
@@ -287,7 +285,7 @@ static bool ops_changed(struct window_store *store, int64_t watermark, struct wi
 static void ops_reported(struct window_store *store, const struct window_id *id)
 {
     settle(sessions_of(store), id, true);
-    update_bytes(sessions_of(store));
+    sessions_count_bytes(sessions_of(store));
 }
 
 /* The rows say which sessions have unreported changes. So the checkpoint only needs to say whether
@@ -350,7 +348,7 @@ static void init_keys(struct sessions *sessions)
     sessions->queue = (struct key_queue){
         .store = &sessions->base.store, .find = find_window, .prefetch = prefetch_window
     };
-    update_bytes(sessions);
+    sessions_count_bytes(sessions);
 }
 
 static void free_keys(struct sessions *sessions)
@@ -391,7 +389,7 @@ static void ops_clear_changes(struct state_store *store)
     rows->ops->clear_changes(rows);
     if (of_store(store)->spill)
         of_store(store)->logged_taken = of_store(store)->spill->taken->count;
-    update_bytes(of_store(store));
+    sessions_count_bytes(of_store(store));
 }
 
 static int ops_restore(struct state_store *store, const struct store_row *row, int64_t offset)
@@ -401,7 +399,7 @@ static int ops_restore(struct state_store *store, const struct store_row *row, i
     int r = rows->ops->restore(rows, row, offset);
     if (r == 0 && sessions->spill && key_spill_take(sessions->spill, row->key, true)) {
         sessions->logged_taken = sessions->spill->taken->count;
-        update_bytes(sessions);
+        sessions_count_bytes(sessions);
     }
     if (r || !row->value.data)
         return r;
@@ -465,7 +463,7 @@ static const struct store_ops store_ops = {
     .prefetch = ops_prefetch,
     .attach = sessions_attach,
     .flush = sessions_flush,
-    .evict = key_spill_evict,
+    .evict = sessions_evict,
 };
 
 struct window_store *sessions_create(

@@ -376,5 +376,5 @@ const struct store_ops slides_store_ops = {
     .read = slides_query,
     .attach = slides_attach,
     .flush = slides_flush,
-    .evict = key_spill_evict,
+    .evict = slides_evict,
 };

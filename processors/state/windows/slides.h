@@ -118,6 +118,7 @@ bool slides_query_key(struct slides *slides, struct slide_key *key, struct store
 
 int slides_attach(struct state_store *store, struct disk_map *map) MUST_CHECK;
 void slides_flush(struct state_store *store);
+void slides_evict(struct state_store *store, size_t keep);
 
 /* ---- slide_log.c ----------------------------------------------------------------------------- */
 

@@ -2,7 +2,7 @@
  * Reads the keys in memory and on disk for a query. See key_spill.h.
  *
  * Keys move between memory and disk during a query, so both are read in one order: that of the rows
- * on disk. The keys in memory are sorted when a query begins, and again after each flush.
+ * on disk. The keys in memory are sorted when a query begins, and again after each eviction.
  */
 #include <stdlib.h>
 

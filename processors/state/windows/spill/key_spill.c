@@ -155,14 +155,34 @@ static void undo_take(struct undo_entry *undo)
 
 static const struct undo_kind take_kind = { undo_take, NULL };
 
-static void take(struct key_spill *spill, const struct spilled_key *row, bool restoring)
+/* Add a key to `taken`, unless it is there. */
+static struct taken_row *get_taken(struct key_spill *spill, const struct spilled_key *key)
 {
     bool created;
     uint32_t slot = slice_get_entry(
-        spill->taken, row->key, XXH3_64bits(row->key.data, row->key.len), 0, &created);
-    mem_grow(spill->taken_times, &spill->taken_capacity, spill->taken->count);
-    spill->taken_times[slot] = row->times;
-    slice_set_home(spill->taken, slot, row->home);
+        spill->taken, key->key, XXH3_64bits(key->key.data, key->key.len), 0, &created);
+    mem_grow(spill->taken_rows, &spill->taken_capacity, spill->taken->count);
+    if (created)
+        spill->taken_rows[slot] = (struct taken_row){ 0 };
+    slice_set_home(spill->taken, slot, key->home);
+    return &spill->taken_rows[slot];
+}
+
+static uint64_t hash_row(const struct spilled_key *key)
+{
+    const struct key_times *times = &key->times;
+    const uint64_t fields[] = { key->home, (uint64_t)times->time, (uint64_t)times->start,
+        times->open, times->unreported };
+    return XXH3_64bits_withSeed(
+               key->content.data, key->content.len, XXH3_64bits(fields, sizeof(fields))) |
+           1;
+}
+
+static void take(struct key_spill *spill, const struct spilled_key *row, bool restoring)
+{
+    *get_taken(spill, row) = (struct taken_row){ .times = row->times,
+        .hash = row->report == REPORT_AS_STORED ? hash_row(row) : 0,
+        .exists = true };
     if (spill->ops->logs_loads && restoring)
         return;
     if (spill->ops->logs_loads)
@@ -286,6 +306,8 @@ bool key_spill_has_unreported(struct key_spill *spill)
 void key_spill_mark_unreported(struct key_spill *spill)
 {
     spill->marked = spill->flushes;
+    for (size_t i = 0; i < spill->taken->count; i++)
+        spill->taken_rows[i].hash = 0;
     queue_reset(&spill->marking, false);
 }
 
@@ -316,16 +338,28 @@ static struct bytes unreported_key(struct key_spill *spill, struct bytes key)
     return entry_key(spill, KEYS_UNREPORTED, key_spill_order(key), 0, key);
 }
 
-static void delete_taken(struct key_spill *spill)
+/* Delete the entries of a key in the queues. */
+static void delete_entries(struct key_spill *spill, struct bytes key, const struct key_times *times)
+{
+    disk_map_delete(spill->map, time_key(spill, key, times));
+    if (times->unreported)
+        disk_map_delete(spill->map, unreported_key(spill, key));
+    spill->rows--;
+}
+
+/* Delete the taken keys that the flush has not found in memory. */
+static void delete_gone(struct key_spill *spill)
 {
     for (size_t i = 0; i < spill->taken->count; i++) {
+        struct taken_row *row = &spill->taken_rows[i];
         struct bytes key = slice_key(spill->taken, &spill->taken->entries[i]);
-        disk_map_delete(spill->map, key_spill_row_key(spill, key));
-        disk_map_delete(spill->map, time_key(spill, key, &spill->taken_times[i]));
-        if (spill->taken_times[i].unreported)
-            disk_map_delete(spill->map, unreported_key(spill, key));
+        if (row->exists && !row->visited) {
+            disk_map_delete(spill->map, key_spill_row_key(spill, key));
+            delete_entries(spill, key, &row->times);
+        }
+        row->exists = row->visited;
+        row->visited = false;
     }
-    spill->rows -= spill->taken->count;
 }
 
 /* Delete up to `count` keys that have expired. */
@@ -346,16 +380,6 @@ static void delete_expired(struct key_spill *spill, uint64_t count)
     disk_cursor_close(cursor);
 }
 
-/* Add the key whose row is in spill->value to a queue. */
-static void put_entry(struct key_spill *spill, struct spill_queue *queue, struct bytes key)
-{
-    struct bytes row = ordered_bytes(&spill->value);
-    bool copy = row.len <= COPY_BYTES_MAX && queue != &spill->expiring;
-    disk_map_put(spill->map, key, copy ? row : bytes_text(""));
-    if (bytes_compare(key, ordered_bytes(&queue->from)) < 0)
-        ordered_copy(&queue->from, key);
-}
-
 static void put_key(void *context, const struct spilled_key *key)
 {
     struct key_spill *spill = context;
@@ -370,49 +394,91 @@ static void put_key(void *context, const struct spilled_key *key)
         row, (uint8_t)((times->open ? FLAG_OPEN : 0) | (times->unreported ? FLAG_UNREPORTED : 0)));
     out_bytes(row, key->content.data, key->content.len);
     disk_map_put(spill->map, key_spill_row_key(spill, key->key), ordered_bytes(row));
-    put_entry(
-        spill, times->open ? &spill->closing : &spill->expiring, time_key(spill, key->key, times));
+    struct bytes copy = row->len <= COPY_BYTES_MAX ? ordered_bytes(row) : bytes_text("");
+    disk_map_put(spill->map, time_key(spill, key->key, times), times->open ? copy : bytes_text(""));
     if (times->unreported)
-        put_entry(spill, &spill->unreported, unreported_key(spill, key->key));
+        disk_map_put(spill->map, unreported_key(spill, key->key), copy);
     spill->rows++;
+    spill->last_written++;
+}
+
+static void put_if_changed(void *context, const struct spilled_key *key)
+{
+    struct key_spill *spill = context;
+    struct taken_row *row = get_taken(spill, key);
+    uint64_t hash = hash_row(key);
+    if (!row->exists || row->hash != hash) {
+        if (row->exists)
+            delete_entries(spill, key->key, &row->times);
+        put_key(spill, key);
+    }
+    *row = (struct taken_row){ .times = key->times, .hash = hash, .exists = true, .visited = true };
+}
+
+bool key_spill_flush(struct key_spill *spill, struct bytes meta)
+{
+    static const uint8_t unreported[] = { KEYS_UNREPORTED, KEYS_UNREPORTED + 1 };
+    if (spill->restarted && spill->flushes == spill->restarted)
+        disk_map_delete_range(spill->map,
+            (struct disk_range){ bytes_of(&unreported[0], 1), bytes_of(&unreported[1], 1) });
+    bool is_new = spill->flushes++ == 0;
+    delete_expired(spill, EXPIRE_KEYS_MIN + 2 * spill->last_written);
+    spill->last_written = 0;
+    spill->ops->each(spill->store, is_new ? put_key : put_if_changed, spill);
+    delete_gone(spill);
+    struct spill_queue *const queues[] = { &spill->closing, &spill->expiring, &spill->unreported,
+        &spill->marking, &spill->rewriting };
+    for (size_t i = 0; i < ARRAY_COUNT(queues); i++) {
+        queues[i]->known = false;
+        if (is_new && queues[i]->tag != KEYS_ROWS)
+            queue_reset(queues[i], false);
+    }
+    spill->value.len = 0;
+    out_u64(&spill->value, spill->flushes);
+    out_u64(&spill->value, spill->rows);
+    out_bytes(&spill->value, meta.data, meta.len);
+    disk_map_set_meta(spill->map, ordered_bytes(&spill->value));
+    return is_new;
+}
+
+/* ---- evicting -------------------------------------------------------------------------------- */
+
+/* Make sure that a queue has not passed an entry. */
+static void queue_include(struct spill_queue *queue, struct bytes key)
+{
+    if (bytes_compare(key, ordered_bytes(&queue->from)) < 0)
+        ordered_copy(&queue->from, key);
+    queue->known = false;
 }
 
 /* Forget what depends on the keys in memory. */
 static void forget_memory(struct key_spill *spill)
 {
     slice_clear(spill->taken);
-    mem_free(spill->taken_times);
+    mem_free(spill->taken_rows);
     mem_free(spill->sorted);
     out_done(&spill->listed);
-    spill->taken_times = NULL;
+    spill->taken_rows = NULL;
     spill->sorted = NULL;
     spill->taken_capacity = 0;
 }
 
-void key_spill_flush(struct key_spill *spill, struct bytes meta)
+bool key_spill_evict(struct key_spill *spill)
 {
-    static const uint8_t unreported[] = { KEYS_UNREPORTED, KEYS_UNREPORTED + 1 };
-    if (spill->restarted && spill->flushes == spill->restarted)
-        disk_map_delete_range(spill->map,
-            (struct disk_range){ bytes_of(&unreported[0], 1), bytes_of(&unreported[1], 1) });
-    spill->flushes++;
-    delete_taken(spill);
-    delete_expired(spill, EXPIRE_KEYS_MIN + 2 * spill->last_written);
-    uint64_t before = spill->rows;
-    spill->ops->each(spill->store, put_key, spill);
-    spill->last_written = spill->rows - before;
+    uint64_t others = spill->rows;
+    for (size_t i = 0; i < spill->taken->count; i++) {
+        const struct taken_row *row = &spill->taken_rows[i];
+        struct bytes key = slice_key(spill->taken, &spill->taken->entries[i]);
+        if (!row->exists)
+            continue;
+        queue_include(row->times.open ? &spill->closing : &spill->expiring,
+            time_key(spill, key, &row->times));
+        if (row->times.unreported)
+            queue_include(&spill->unreported, unreported_key(spill, key));
+        others--;
+    }
     forget_memory(spill);
-    spill->closing.known = spill->expiring.known = spill->unreported.known = false;
-    spill->marking.known = spill->rewriting.known = false;
-    spill->value.len = 0;
-    out_u64(&spill->value, spill->flushes);
-    out_u64(&spill->value, spill->rows);
-    out_bytes(&spill->value, meta.data, meta.len);
-    disk_map_set_meta(spill->map, ordered_bytes(&spill->value));
-}
-
-void key_spill_evict(struct state_store *store, size_t keep)
-{
+    return others > 0;
 }
 
 /* ---- create and destroy ---------------------------------------------------------------------- */
@@ -466,5 +532,5 @@ void key_spill_destroy(struct key_spill *spill)
 
 size_t key_spill_bytes(const struct key_spill *spill)
 {
-    return spill ? slice_bytes(spill->taken) + spill->taken_capacity * sizeof(struct key_times) : 0;
+    return spill ? slice_bytes(spill->taken) + spill->taken_capacity * sizeof(struct taken_row) : 0;
 }

@@ -2,10 +2,10 @@
  * key_spill.h - keeps keys in a map on disk for the stores whose windows belong to one key each:
  * sessions.h and slides.h. See STATE ON DISK in store.h.
  *
- * A key is either in memory or on disk, with all its windows. A flush moves all keys to the map. A
- * key is "taken" back when it gets a record, or when its turn comes in one of the queues below. So
- * the store finds the next window in memory as it always does, after it has taken the keys whose
- * windows may come before that one.
+ * A key is in memory with all its windows, or only on disk. It is "taken" from disk when it gets a
+ * record, or when its turn comes in one of the queues below. So the store finds the next window in
+ * memory as it always does, after it has taken the keys whose windows may come before that one. An
+ * eviction drops all keys from memory.
  *
  * The map has these orders. Each key of the map is u8 tag | i64 time | key.
  *
@@ -78,8 +78,14 @@ struct key_spill {
      * of the last one before a restart, and of the last one before key_spill_mark_unreported. */
     uint64_t flushes, restarted, marked;
 
-    struct slice *taken;           /* the set of keys whose rows are outdated, with their homes */
-    struct key_times *taken_times; /* one for each of them */
+    /* The set of keys for which memory counts instead of the map, with their homes. */
+    struct slice *taken;
+    struct taken_row { /* for each of them, what the map has */
+        struct key_times times;
+        uint64_t hash; /* of the row, to notice changes; 0: it must be written again */
+        bool exists;
+        bool visited; /* by the current flush */
+    } * taken_rows;
     size_t taken_capacity;
 
     struct spill_queue closing, expiring, unreported;
@@ -108,11 +114,12 @@ struct key_spill *key_spill_create(struct window_store *store, const struct key_
 void key_spill_destroy(struct key_spill *spill); /* accepts NULL */
 /* Return the memory in use; 0 for NULL. */
 size_t key_spill_bytes(const struct key_spill *spill);
-/* Write all keys in memory to the map, with `meta`. The store must then drop them. */
-void key_spill_flush(struct key_spill *spill, struct bytes meta);
-
-/* Do nothing: this is store_ops.evict, and a flush has left no keys in memory. */
-void key_spill_evict(struct state_store *store, size_t keep);
+/* Write the keys in memory that have changed to the map, with `meta`. Returns true if the store
+ * must drop its keys at once, which is so for a new map: tracking all of them would take much
+ * memory. */
+bool key_spill_flush(struct key_spill *spill, struct bytes meta);
+/* Note that the store drops all its keys, after a flush. Returns whether the map has other keys. */
+bool key_spill_evict(struct key_spill *spill);
 
 /* Take a key that is not in memory. Returns false if it is not on disk either. While `restoring`, a
  * store that logs its loads is about to replace the key, which is therefore not loaded. */

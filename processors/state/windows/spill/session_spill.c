@@ -83,19 +83,30 @@ int sessions_attach(struct state_store *store, struct disk_map *map)
     return 0;
 }
 
-void sessions_flush(struct state_store *store)
+void sessions_evict(struct state_store *store, size_t keep)
 {
     struct sessions *sessions = container_of(store, struct sessions, base.store);
     int64_t start = kv_table_changelog_start(&sessions->rows);
-    uint8_t meta[sizeof(int64_t)];
-    if (sessions->spill->rows == sessions->spill->taken->count || start < sessions->stored_from)
+    if (store->bytes <= keep)
+        return;
+    if (!key_spill_evict(sessions->spill) || start < sessions->stored_from)
         sessions->stored_from = start;
     if (sessions->rewriting && start < sessions->rewritten_from)
         sessions->rewritten_from = start;
-    le_put64(meta, (uint64_t)sessions->stored_from);
-    key_spill_flush(sessions->spill, bytes_of(meta, sizeof(meta)));
     sessions->logged_taken = 0;
     sessions_drop_keys(sessions);
+}
+
+void sessions_flush(struct state_store *store)
+{
+    struct sessions *sessions = container_of(store, struct sessions, base.store);
+    uint8_t meta[sizeof(int64_t)];
+    le_put64(meta, (uint64_t)store->ops->changelog_start(store));
+    bool drops = key_spill_flush(sessions->spill, bytes_of(meta, sizeof(meta)));
+    sessions->logged_taken = sessions->spill->taken->count;
+    sessions_count_bytes(sessions);
+    if (drops)
+        sessions_evict(store, 0);
 }
 
 static void undo_rewrite(struct undo_entry *undo)

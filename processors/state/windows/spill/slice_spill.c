@@ -125,7 +125,8 @@ static bool flush_changes(struct slice *slice)
     uint64_t reported = windows_reported_epoch(windows, slice);
     reported = reported > windows->all_epoch ? reported : windows->all_epoch;
     bool needed = slice->stored.listed > reported;
-    for (uint32_t at = slice->newest; at && slice->changes[at - 1].epoch > reported;
+    uint64_t known = needed ? slice->stored.listed : reported;
+    for (uint32_t at = slice->newest; at && slice->changes[at - 1].epoch > known;
          at = slice->changes[at - 1].older) {
         const struct slice_entry *entry = &slice->entries[at - 1];
         uint64_t epoch = slice->changes[at - 1].epoch;
@@ -203,6 +204,7 @@ void slice_spill_flush(struct state_store *store)
     for (size_t i = 0; i < windows->count;)
         i = flush_span(windows, i);
     write_meta(windows);
+    windows->epoch++; /* so that later changes can be told from the listed ones */
 }
 
 void slice_spill_evict(struct state_store *store, size_t keep)

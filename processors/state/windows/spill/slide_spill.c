@@ -23,6 +23,12 @@ static struct slides *slides_of(struct window_store *store)
     return container_of(store, struct slides, base);
 }
 
+static void count_spill_bytes(struct slides *slides)
+{
+    slides->base.store.bytes += key_spill_bytes(slides->spill) - slides->spill_bytes;
+    slides->spill_bytes = key_spill_bytes(slides->spill);
+}
+
 /* ---- reading --------------------------------------------------------------------------------- */
 
 /* Read the next point, and append it to a series. Returns false if it is not valid. */
@@ -70,8 +76,7 @@ static bool load(struct window_store *store, const struct spilled_key *stored)
         (stored->report == REPORT_AS_STORED && stored->times.unreported))
         slides_queue_unreported(slides, key, 0);
     slides_count_bytes(slides, key);
-    store->store.bytes += key_spill_bytes(slides->spill) - slides->spill_bytes;
-    slides->spill_bytes = key_spill_bytes(slides->spill);
+    count_spill_bytes(slides);
     return valid;
 }
 
@@ -185,7 +190,18 @@ void slides_flush(struct state_store *store)
         out_u64(&meta, (uint64_t)slides->parts[i].log_offset);
         out_u64(&meta, slides->parts[i].points);
     }
-    key_spill_flush(slides->spill, ordered_bytes(&meta));
+    bool drops = key_spill_flush(slides->spill, ordered_bytes(&meta));
     out_done(&meta);
+    count_spill_bytes(slides);
+    if (drops)
+        slides_evict(store, 0);
+}
+
+void slides_evict(struct state_store *store, size_t keep)
+{
+    struct slides *slides = container_of(store, struct slides, base.store);
+    if (store->bytes <= keep)
+        return;
+    (void)key_spill_evict(slides->spill);
     slides_drop_keys(slides);
 }
