@@ -146,6 +146,7 @@ processors_sources = isolation_sources + files(
   'task/outputs.c',
   'task/pending.c',
   'task/query.c',
+  'task/skips.c',
   'task/state.c',
   'task/tables.c',
   'task/task.c',

@@ -29,6 +29,7 @@ struct processors {
     struct list changes;          /* struct change */
     struct processor *opening;    /* the processor whose file the work pool is opening, or NULL */
     struct timer watchdog, stop_limit, refused_timer;
+    int64_t watched_ns; /* when the watchdog's timer was set */
     struct runs runs;
     struct list rewinds;         /* struct processors_rewind */
     struct list rescale_commits; /* struct rescale_commit */
@@ -41,14 +42,18 @@ struct processors {
 
 /* ---- watchdog.c ------------------------------------------------------------------------------ */
 
-/* Progress of a running job, as the watchdog has seen it. */
+/* The progress of a worker, as the watchdog sees it. */
 struct watch {
-    uint64_t seen;    /* the progress when the watchdog last saw it change */
-    int64_t since_ns; /* when the watchdog saw this change */
-    bool warned;      /* the watchdog has logged that this job makes no progress */
+    /* during a check: whether it has a job, and the results of processor_progress */
+    bool busy;
+    int callback;
+    uint64_t progress;
+    bool watched;  /* it had a job at the last check, and no job has ended since */
+    uint64_t seen; /* the progress at the last check */
+    struct stall stall;
 };
-/* Start to watch a job. */
-void watch_begin(struct processors *processors, struct watch *watch);
+/* Watch the workers until none has a job. Call it when a job is submitted. */
+void watchdog_start(struct processors *processors);
 void watchdog_fired(struct timer *timer);
 
 /* ---- processors ------------------------------------------------------------------------------ */
@@ -64,6 +69,7 @@ struct processor_worker {
      * runner_restore.c. */
     struct list restoring_first, restoring;
     struct runner *restorer;
+    struct watch watch;
 };
 
 enum processor_state {
@@ -138,7 +144,6 @@ struct processor {
     size_t worker_count;
     struct task *trial; /* used for the first call of `create` only, while TRYING */
     struct work_job trial_job;
-    struct watch trial_watch;
     enum task_status trial_status;
     uint32_t deaths;  /* how often its worker process has died since it was loaded */
     uint64_t retries; /* how many steps have ended with MR_RETRY since it was loaded */

@@ -371,7 +371,8 @@ static void processor_trial_done(struct work_job *job)
     struct processor *processor = container_of(job, struct processor, trial_job);
     task_destroy(processor->trial);
     processor->trial = NULL;
-    /* The runners of a registered processor repeat `create` until it succeeds. */
+    processor->workers[0].watch.watched = false;
+    /* The runners of a registered processor call `create` again, and report a failure. */
     bool failed = !processor->registered && processor->trial_status != TASK_IDLE;
     processor_end_opening(processor, failed ? -EINVAL : 0);
 }
@@ -383,7 +384,7 @@ static void processor_try(struct processor *processor)
     processor->trial = task_create(&processor->settings, 0);
     processor->trial_job =
         (struct work_job){ .run = processor_trial_run, .done = processor_trial_done };
-    watch_begin(owner, &processor->trial_watch);
+    watchdog_start(owner);
     work_submit(processor->workers[0].thread, &processor->trial_job);
 }
 

@@ -179,8 +179,8 @@ void processors_rewind(struct processors *processors, struct processors_rewind *
 
 /* ---- skip ------------------------------------------------------------------------------------ */
 
-/* Let each FAILED task of a processor skip the record at which its plugin has failed, copy this
- * record to the dead-letter topic, and process the next records. Returns the number of skipped
+/* Let each FAILED task of a processor skip the record, timer or row at which its plugin has failed,
+ * copy it to the dead-letter topic, and process the next records. Returns the number of skipped
  * records. Otherwise `error` has a message, and the result is -ENOENT (there is no such processor)
  * or -EBUSY (it has not failed at a record). */
 int processors_skip(

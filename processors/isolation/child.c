@@ -2,6 +2,7 @@
 #include "processors/isolation/child.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <sys/socket.h>
@@ -25,6 +26,27 @@ void child_done(struct child *child)
 {
     shared_done(&child->shared);
     (void)pthread_mutex_destroy(&child->lock);
+}
+
+/* ---- waiting --------------------------------------------------------------------------------- */
+
+struct thread_sample child_sample(struct child *child)
+{
+    (void)pthread_mutex_lock(&child->lock);
+    pid_t pid = child->thread ? getpid() : child->pid;
+    pid_t tid = child->thread ? worker_thread_id(child->thread) : pid;
+    (void)pthread_mutex_unlock(&child->lock);
+    /* A worker that is about to start is not at fault. */
+    return tid ? stall_sample(pid, tid) : (struct thread_sample){ THREAD_RUNS, 0 };
+}
+
+bool child_answers(struct child *child, struct stall *stall)
+{
+    struct pollfd ready = { .fd = child->socket, .events = POLLIN };
+    int r = poll(&ready, 1, STALL_INTERVAL_MS);
+    if (r == 0)
+        stall_add(stall, STALL_INTERVAL_MS, child_sample(child));
+    return r > 0;
 }
 
 /* ---- the end --------------------------------------------------------------------------------- */
@@ -137,6 +159,11 @@ static int start(struct child *child, const struct message_load *load, int limit
     int r = begin(child, load, head);
     if (r)
         return r;
+    for (struct stall stall = { 0 }; !child_answers(child, &stall);) {
+        bool stopped = stall.last.state == THREAD_STOPPED; /* nobody could cancel the wait */
+        if ((stopped ? stall.elapsed_ms : stall_own_ms(&stall)) >= limit_ms)
+            return -EAGAIN;
+    }
     limit_wait(child, limit_ms);
     r = channel_receive(child->socket, ret, head, LOADED_MAX);
     limit_wait(child, 0);

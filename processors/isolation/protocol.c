@@ -8,7 +8,7 @@
 enum {
     SETTINGS_MAX = 10000,
     SKIPS_MAX = 1 << 20,
-    SKIP_SIZE = 19, /* bytes of a skipped record with an empty reason */
+    SKIP_SIZE = 27, /* bytes of a skipped record with an empty reason */
 };
 
 /* ---- the plugin ------------------------------------------------------------------------------ */
@@ -202,6 +202,7 @@ void message_run_write(
         out_u64(out, skip->place.offset);
         out_u32(out, (uint32_t)skip->place.partition);
         out_u16(out, skip->place.input);
+        out_u64(out, skip->place.item);
         out_u8(out, skip->dead);
         out_sized_text(out, skip->reason);
     }
@@ -213,9 +214,10 @@ static void read_skips(struct cursor *from, struct arena *arena, struct task_req
     struct task_skip *skips = arena_alloc(arena, (count + 1) * sizeof(*skips));
     from->bad |= !skips;
     for (size_t i = 0; i < count && !from->bad; i++) {
-        skips[i].place.offset = cursor_i64(from);
+        skips[i].place = (struct task_place){ .offset = cursor_i64(from) };
         skips[i].place.partition = cursor_i32(from);
         skips[i].place.input = cursor_u16(from);
+        skips[i].place.item = cursor_u64(from);
         skips[i].dead = cursor_u8(from);
         skips[i].reason = cursor_sized_text(from, arena);
         from->bad |= !skips[i].reason;

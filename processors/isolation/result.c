@@ -1,8 +1,8 @@
 /*
  * Encodes, checks and stores results. See result.h.
  *
- *     u8 status | u8 more | reason | i64 offset, u32 partition, u16 input of failed_at
- *   | i64 watermark | i64 next_due | i64 next_wall_ms | u8 finished
+ *     u8 status | u8 more | reason | i64 offset, u32 partition, u16 input, u64 item of failed_at
+ *   | i64 watermark | i64 next_due | i64 next_wall_ms | u8 finished | u8 items_skipped
  *   | u64 lost lines | u32 lines × { u32 level | text }
  *   | u32 metrics × { name | i64 value }
  *   | u32 batches × { u32 target | u32 partition | u32 length }
@@ -44,10 +44,12 @@ void result_write(const struct task_result *result, struct out *out)
     out_u64(out, result->failed_at.offset);
     out_u32(out, (uint32_t)result->failed_at.partition);
     out_u16(out, result->failed_at.input);
+    out_u64(out, result->failed_at.item);
     out_u64(out, result->progress.watermark);
     out_u64(out, result->next_due);
     out_u64(out, result->next_wall_ms);
     out_u8(out, result->finished);
+    out_u8(out, result->items_skipped);
     out_u64(out, result->lines_lost);
     out_u32(out, (uint32_t)result->line_count);
     for (size_t i = 0; i < result->line_count; i++) {
@@ -311,7 +313,7 @@ struct outcome {
     struct bytes reason;
     struct task_place failed_at;
     int64_t watermark, next_due, next_wall_ms;
-    bool finished;
+    bool finished, items_skipped;
     struct task_checkpoint checkpoint;
 };
 
@@ -323,10 +325,12 @@ static void read_outcome(struct cursor *from, struct outcome *ret)
     ret->failed_at.offset = cursor_i64(from);
     ret->failed_at.partition = cursor_i32(from);
     ret->failed_at.input = cursor_u16(from);
+    ret->failed_at.item = cursor_u64(from);
     ret->watermark = cursor_i64(from);
     ret->next_due = cursor_i64(from);
     ret->next_wall_ms = cursor_i64(from);
     ret->finished = cursor_u8(from);
+    ret->items_skipped = cursor_u8(from);
 }
 
 static const char *check_outcome(
@@ -364,6 +368,7 @@ static void store_outcome(struct task *task, enum task_job job, const struct out
     result->progress.watermark = outcome->watermark;
     result->next_wall_ms = outcome->next_wall_ms;
     result->finished = outcome->finished;
+    result->items_skipped = outcome->items_skipped;
     size_t len = outcome->reason.len;
     if (len >= sizeof(result->reason))
         len = sizeof(result->reason) - 1;

@@ -4,12 +4,11 @@
  * The socket closes when the process ends. So each wait for an answer also ends when the process
  * has died, or when worker_process_kill has killed it. `stage` is in memory that both processes
  * share. The plugin can write anything into it, at any time. So the broker reads it only in
- * worker_process_progress and, after the death of the process, in record_in_hand.
+ * worker_process_progress and, after the death of the process, in place_of_death.
  */
 #include "processors/isolation/worker_process.h"
 
 #include <errno.h>
-#include <poll.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -26,7 +25,6 @@
 enum {
     TEXT_SIZE = 300,
     ERROR_SIZE = 1024,
-    SILENT_CHECKS = 10,         /* checks for progress per silent_ms */
     DECLARATIONS_MAX = 4 << 20, /* most memory for the declarations */
 };
 
@@ -56,16 +54,23 @@ static enum task_callback running_callback(const struct task_stage *stage)
     return running >= 0 && running < CALL_COUNT ? (enum task_callback)running : CALL_NONE;
 }
 
+/* Return the callback in which the process has ended. */
+static enum task_callback last_callback(const struct task_stage *stage)
+{
+    enum task_callback running = running_callback(stage);
+    return running == CALL_NONE && stage->merging ? CALL_MERGE : running;
+}
+
 /* Kill and reap the process, and write the reason for messages to `to`. `fault` names the invalid
  * data that the process has sent. It is NULL if the process has ended by itself or was killed. */
 static void end_process(struct worker_process *process, const char *fault, char *to, size_t size)
 {
     char how[TEXT_SIZE];
-    enum task_callback callback = running_callback(&process->child.shared.stage->task);
-    const char *quote = callback == CALL_NONE ? "" : "`";
     enum child_fate fate = child_end(&process->child, how, sizeof(how));
+    enum task_callback callback = last_callback(&process->child.shared.stage->task);
+    const char *quote = callback == CALL_NONE ? "" : "`";
     if (fate == CHILD_KILLED)
-        (void)snprintf(to, size, "%s", how);
+        (void)snprintf(to, size, "%s%s", how, callback == CALL_MERGE ? ", or in `merge`" : "");
     else if (fault)
         (void)snprintf(to, size, "its worker process has sent %s", fault);
     else
@@ -78,11 +83,28 @@ static struct task_place record_in_hand(const struct task_stage *stage, struct t
 {
     struct task_place none = { .offset = -1 };
     uint64_t index = (uint64_t)stage->first + stage->batch.next;
-    if (running_callback(stage) != CALL_BATCH || stage->batch.next == 0 || index > TASK_ARRAY_MAX)
+    if (stage->batch.next == 0 || index > TASK_ARRAY_MAX)
         return none;
     const mr_rec *rec = &stage->recs[index - 1];
     struct task_place place = { rec->offset, rec->partition, rec->input };
     return result_place_is_sent(task, &place) ? place : none;
+}
+
+static struct task_place place_of_death(const struct task_stage *stage, struct task *task)
+{
+    struct task_place place = { .offset = -1 };
+    enum task_callback callback = last_callback(stage);
+    uint32_t taken = stage->rows.next;
+    if (callback == CALL_BATCH)
+        place = record_in_hand(stage, task);
+    else if (callback == CALL_TIMER)
+        place.item = stage->items[0];
+    else if (callback == CALL_WINDOW && taken > 0 && taken <= TASK_ARRAY_MAX)
+        place.item = stage->items[taken - 1];
+    if ((callback == CALL_WINDOW || callback == CALL_MERGE) && !place.item)
+        place.window = stage->window;
+    place.callback = (uint8_t)callback;
+    return place;
 }
 
 /* Clean up after the process died or misbehaved during a job, and set the result to TASK_LOST. */
@@ -92,7 +114,7 @@ static void lose_task(struct worker_process *process, struct task *task, const c
     task_result_clear(result);
     end_process(process, fault, result->reason, sizeof(result->reason));
     result->status = TASK_LOST;
-    result->failed_at = record_in_hand(&process->child.shared.stage->task, task);
+    result->failed_at = place_of_death(&process->child.shared.stage->task, task);
 }
 
 /* ---- the start of a process ------------------------------------------------------------------ */
@@ -189,6 +211,7 @@ static int start_process(struct worker_process *process, char *error, size_t siz
     atomic_store_explicit(
         &process->child.shared.stage->task.running, CALL_NONE, memory_order_relaxed);
     process->child.shared.stage->task.batch.next = 0;
+    process->child.shared.stage->task.merging = false;
     process->first_number = process->next_number;
     process->choice_sent = false;
     struct channel_header header;
@@ -391,16 +414,16 @@ static int send_job(struct worker_process *process, struct task *task, enum task
 /* Wait until the process answers or ends. Kill it if it is silent for too long. */
 static void wait_for_answer(struct worker_process *process)
 {
-    struct pollfd ready = { .fd = process->child.socket, .events = POLLIN };
-    int limit_ms = process->config.silent_ms;
+    struct stall stall = { 0 };
     uint64_t seen = 0;
-    for (int silent = 0; poll(&ready, 1, limit_ms / SILENT_CHECKS) <= 0;) {
+    while (!child_answers(&process->child, &stall)) {
         enum task_callback running;
         uint64_t progress = worker_process_progress(process, &running);
-        silent = running == CALL_NONE && progress == seen ? silent + 1 : 0;
+        if (running != CALL_NONE || progress != seen)
+            stall = (struct stall){ 0 };
         seen = progress;
-        if (silent >= SILENT_CHECKS)
-            worker_process_kill(process, "its worker process hangs outside of a callback");
+        if (stall_own_ms(&stall) >= process->config.silent_ms)
+            worker_process_kill(process, WORKER_PROCESS_SILENT_TEXT);
     }
 }
 
@@ -446,6 +469,7 @@ void worker_process_run(struct worker_process *process, struct task *task, enum 
                : open_task(process, task) != 0;
     if (lost) {
         result->status = TASK_LOST;
+        result->not_started = !number;
         return;
     }
     const char *fault = NULL;
@@ -463,6 +487,11 @@ void worker_process_run(struct worker_process *process, struct task *task, enum 
 void worker_process_kill(struct worker_process *process, const char *why)
 {
     child_kill(&process->child, why);
+}
+
+struct thread_sample worker_process_sample(struct worker_process *process)
+{
+    return child_sample(&process->child);
 }
 
 bool worker_process_waits(const struct worker_process *process)

@@ -13,8 +13,8 @@
  *     worker_process_progress, worker_process_kill
  *
  * When the process has died, all tasks that were opened in it are lost. A new task starts a new
- * process. All functions except worker_process_kill and worker_process_progress block, and only one
- * thread at a time may call them.
+ * process. Unless their comments say otherwise, the functions block, and only one thread at a
+ * time may call them.
  */
 #ifndef PROCESSORS_ISOLATION_WORKER_PROCESS_H
 #define PROCESSORS_ISOLATION_WORKER_PROCESS_H
@@ -24,15 +24,18 @@
 
 #include "processors/include/millrace/processor.h"
 #include "processors/isolation/secret_paths.h"
+#include "processors/isolation/stall.h"
 #include "processors/plugin/settings.h"
 #include "processors/task/task.h"
 #include "protocol/base/check.h"
 
+/* These limits apply to the time that is the fault of the process: see stall.h. */
 enum {
     WORKER_PROCESS_LOAD_MS = 5000,
     WORKER_PROCESS_PLAN_MS = 30000, /* the same for SQL */
     WORKER_PROCESS_SILENT_MS = 60000,
 };
+#define WORKER_PROCESS_SILENT_TEXT "its worker process hangs outside of a callback"
 
 struct worker_process_config {
     /* The program millrace; NULL: this program. (It is started as /proc/self/exe. This is the same
@@ -86,14 +89,16 @@ void worker_process_trim(struct worker_process *process);
  * TASK_END closes it: afterwards the task can only be destroyed.
  *
  * The status is TASK_LOST if the process died during this job. `reason` is then, for example, "its
- * worker process was killed by SIGSEGV in `batch`", and `failed_at` is the record that the plugin
- * was processing. If the process died earlier, the status is TASK_LOST with an empty reason.
+ * worker process was killed by SIGSEGV in `batch`", and `failed_at` is what the plugin was
+ * working on. If the process died earlier, the status is TASK_LOST with an empty reason.
  */
 void worker_process_run(struct worker_process *process, struct task *task, enum task_job job);
 
 /* Kill the process. A running job then returns TASK_LOST with the reason `why`. Any thread may call
  * this. */
 void worker_process_kill(struct worker_process *process, const char *why);
+/* Sample the thread that runs the jobs. Any thread may call this. */
+struct thread_sample worker_process_sample(struct worker_process *process);
 /* Return whether SQL waits for a schema registry. Any thread may call this. */
 bool worker_process_waits(const struct worker_process *process);
 /* Return a number that rises with each record and callback, and set *ret_running to the running

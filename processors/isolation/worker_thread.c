@@ -17,6 +17,7 @@ struct worker_thread {
     struct message_load load; /* its texts are in `texts` */
     struct arena texts;
     pthread_t id;
+    _Atomic pid_t tid;
     bool started;
     pthread_mutex_t lock;
     atomic_bool *cancel; /* protected by `lock`, like `stopped` */
@@ -104,9 +105,15 @@ static void run_loop(void *context)
         plugin_loop(&thread->self, &thread->load, NULL);
 }
 
+pid_t worker_thread_id(const struct worker_thread *thread)
+{
+    return atomic_load(&thread->tid);
+}
+
 static void *run(void *context)
 {
     struct worker_thread *thread = context;
+    atomic_store(&thread->tid, gettid());
     (void)pthread_setname_np(pthread_self(), "millrace-sql");
     scope_limit_memory(&thread->self.scope, (size_t)thread->load.memory_max);
     (void)scope_call_in(&thread->self.scope, run_loop, thread);

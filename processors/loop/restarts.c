@@ -3,19 +3,30 @@
 
 static bool places_are_equal(const struct task_place *a, const struct task_place *b)
 {
-    return a->offset == b->offset && a->partition == b->partition && a->input == b->input;
+    return a->offset == b->offset && a->partition == b->partition && a->input == b->input &&
+           a->callback == b->callback && a->item == b->item && a->window == b->window;
 }
 
-int64_t restarts_count(struct restarts *restarts, const struct task_place *place, bool *ret_skip)
+enum restart_action restarts_count(struct restarts *restarts, const struct task_place *place)
 {
     restarts->kills =
         restarts->kills && places_are_equal(&restarts->place, place) ? restarts->kills + 1 : 1;
     restarts->place = *place;
-    *ret_skip = place->offset >= 0 && restarts->kills >= RESTARTS_KILLS_MAX;
-    if (*ret_skip)
-        restarts->kills = 0;
     if (restarts->deaths < UINT32_MAX)
         restarts->deaths++;
+    bool repeated = restarts->kills >= RESTARTS_KILLS_MAX;
+    if (repeated && task_place_can_skip(place) && restarts->skips < RESTARTS_SKIPS_MAX) {
+        *restarts = (struct restarts){ .deaths = 1, .skips = restarts->skips + 1 };
+        return RESTART_SKIP;
+    }
+    /* Outside the callbacks, a death can be the work of others, such as the kernel's OOM killer. */
+    return (repeated && place->callback != CALL_NONE) || restarts->deaths >= RESTARTS_DEATHS_MAX
+               ? RESTART_FAIL
+               : RESTART_AGAIN;
+}
+
+int64_t restarts_delay_ms(const struct restarts *restarts)
+{
     if (restarts->deaths <= RESTARTS_AT_ONCE)
         return 0;
     int64_t delay_ms = RESTARTS_DELAY_MS;
@@ -27,5 +38,8 @@ int64_t restarts_count(struct restarts *restarts, const struct task_place *place
 
 void restarts_progress(struct restarts *restarts)
 {
-    restarts->deaths = 0;
+    restarts->deaths = restarts->skips = 0;
+    /* A record, an item or a window may still be ahead. Any other place has been passed. */
+    if (!task_place_can_skip(&restarts->place) && !restarts->place.window)
+        restarts->kills = 0;
 }

@@ -57,8 +57,8 @@ bool task_begin_effect(struct task *task)
         return task_update_current(task);
     task_progress(task);
     bool rows = task->callback == CALL_WINDOW || task->callback == CALL_MIGRATE;
-    if (rows && task->call_rows.next != task->current) {
-        task->current = task->call_rows.next;
+    if (rows && task->stage->rows.next != task->current) {
+        task->current = task->stage->rows.next;
         task->current_undo_mark = task->undo_log.count;
         if (task->callback == CALL_WINDOW)
             task_note_row(task);

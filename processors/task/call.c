@@ -9,7 +9,7 @@
 const char *task_callback_name(int callback)
 {
     static const char *const names[] = { "", "create", "destroy", "batch", "window", "timer", "end",
-        "migrate" };
+        "migrate", "merge" };
     _Static_assert(ARRAY_COUNT(names) == CALL_COUNT, "each callback has a name");
     return names[callback];
 }
@@ -76,6 +76,19 @@ static bool skips_item(const struct task *task, int verdict, bool *ret_dead)
     return task->fault != FAULT_PROGRAM && task->settings->on_error != ON_ERROR_FAIL;
 }
 
+enum step_result task_drop_item(
+    struct task *task, bool dead, const struct dead_item *item, const char *reason)
+{
+    int r = dead ? task_write_dead_item(task, item, reason) : 0;
+    if (r == -EAGAIN)
+        return STEP_FULL;
+    if (dead && r == 0)
+        task->counters.dead++;
+    else
+        task->counters.dropped++;
+    return STEP_OK;
+}
+
 enum step_result task_judge_item(struct task *task, int verdict, const struct dead_item *item)
 {
     bool dead;
@@ -86,19 +99,16 @@ enum step_result task_judge_item(struct task *task, int verdict, const struct de
         task->instance_outdated = true;
         return STEP_FULL;
     }
-    if (!item || !skips_item(task, verdict, &dead))
+    if (!skips_item(task, verdict, &dead)) {
+        task_note_failed_item(task);
         return task_callback_failed(task, verdict);
+    }
     task->instance_outdated |= task->sticky != 0;
     undo_log_rollback(&task->undo_log, task->current_undo_mark);
-    int r = dead ? task_write_dead_item(task, item, task->callback_reason) : 0;
-    if (r == -EAGAIN) {
+    if (task_drop_item(task, dead, item, task->callback_reason) == STEP_FULL) {
         task->instance_outdated = true;
         return STEP_FULL;
     }
-    if (dead && r == 0)
-        task->counters.dead++;
-    else
-        task->counters.dropped++;
     task->sticky = 0;
     task->callback_reason[0] = '\0';
     return STEP_OK;

@@ -23,10 +23,11 @@ static enum step_result call_timer(struct task *task, uint16_t clock, int64_t un
         .at = timer.at,
         .tag = timer.tag,
         .key = { (const char *)timer.key.data, timer.key.len } };
-    int verdict = task->processor->timer(&task->handle, &due);
     (void)snprintf(tag, sizeof(tag), "%lld", (long long)timer.tag);
     const struct dead_item item = { .header = "millrace.timer", .name = tag, .key = timer.key };
-    enum step_result result = task_judge_item(task, verdict, &item);
+    enum step_result result;
+    if (!task_skip_timer(task, &due, &item, &result))
+        result = task_judge_item(task, task->processor->timer(&task->handle, &due), &item);
     if (result == STEP_FULL) /* the timer comes again in the next write batch */
         undo_log_rollback(&task->undo_log, mark);
     task_leave(task);
@@ -67,6 +68,10 @@ static enum step_result report(struct task *task, uint16_t emit)
             if (result != STEP_OK)
                 return result;
         }
+    }
+    if (task->skipped_emit == emit) {
+        task->skipped_emit = MR_EMIT_FINAL;
+        task->result.items_skipped = true;
     }
     return STEP_OK;
 }

@@ -27,7 +27,7 @@ static void prepare_rows(struct task *task, uint32_t count)
             .win_start = emission->id.start,
         };
     }
-    task->call_rows = (mr_rows){
+    task->stage->rows = (mr_rows){
         .size = sizeof(mr_rows),
         .n = count,
         .flags = (emission->rows_done == 0 ? MR_ROWS_FIRST : 0u) |
@@ -47,10 +47,21 @@ void task_note_row(struct task *task)
     task->call_home = row->home;
 }
 
+struct dead_item task_dead_row(const struct task *task, uint16_t store, uint32_t index)
+{
+    const mr_row *row = &task->row_array[index];
+    return (struct dead_item){
+        .header = "millrace.store",
+        .name = task->stores[store].spec->decl->name,
+        .key = { (const uint8_t *)row->key.p, row->key.n },
+        .value = { (const uint8_t *)row->value.p, row->value.n },
+    };
+}
+
 enum step_result task_judge_rows(struct task *task, int verdict, uint16_t store)
 {
     const char *callback = task_callback_name((int)task->callback);
-    uint32_t next = task->call_rows.next;
+    uint32_t next = task->stage->rows.next;
     if (next > task->call_max)
         return task_fail(
             task, "`%s` went past the end of its rows (walk with mr_next_row)", callback);
@@ -64,16 +75,10 @@ enum step_result task_judge_rows(struct task *task, int verdict, uint16_t store)
         task->current = next;
         task->current_undo_mark = task->undo_log.count;
     }
-    const mr_row *row = &task->row_array[next - 1];
-    const struct dead_item item = {
-        .header = "millrace.store",
-        .name = task->stores[store].spec->decl->name,
-        .key = { (const uint8_t *)row->key.p, row->key.n },
-        .value = { (const uint8_t *)row->value.p, row->value.n },
-    };
+    const struct dead_item item = task_dead_row(task, store, next - 1);
     enum step_result result = task_judge_item(task, verdict, &item);
     if (result == STEP_FULL) /* the row comes again in the next write batch */
-        task->call_rows.next = next - 1;
+        task->stage->rows.next = next - 1;
     return result;
 }
 
@@ -96,12 +101,15 @@ static enum step_result call_window(struct task *task)
         .start = emission->id.start,
         .end = all ? MR_NEVER : emission->id.end,
         .key = { (const char *)emission->id.key.data, emission->id.key.len } };
-    enum step_result result = STEP_OK;
-    while (result == STEP_OK && task->call_rows.next < task->call_max) {
-        int verdict = task->processor->window(&task->handle, &window, &task->call_rows);
+    enum step_result result = task_skip_rows(task);
+    /* The plugin gets MR_ROWS_FIRST and MR_ROWS_LAST even if the rows of this call are skipped. */
+    bool has_flags = task->stage->rows.flags;
+    while (result == STEP_OK && (has_flags || task->stage->rows.next < task->call_max)) {
+        has_flags = false;
+        int verdict = task->processor->window(&task->handle, &window, &task->stage->rows);
         result = task_judge_rows(task, verdict, emission->store);
     }
-    emission->rows_done += task->call_rows.next;
+    emission->rows_done += task->stage->rows.next;
     task_leave(task);
     return task_renew_instance(task, result);
 }
@@ -117,7 +125,9 @@ static void read_rows(struct task *task)
     task->rows.first = 0;
     task->rows.more = false;
     emission->id.rows_done = emission->rows_done;
+    task->stage->merging = windows->decl->kind == MR_STORE_WINDOW;
     windows->ops->read(windows, &emission->id, emission->early, &task->rows);
+    task->stage->merging = false;
     emission->loaded = true;
     emission->evictions = windows->evictions;
 }
@@ -126,6 +136,7 @@ enum step_result task_emit_rows(struct task *task)
 {
     struct task_emission *emission = &task->emission;
     struct window_store *windows = task->stores[emission->store].windows;
+    task->stage->window = emission->early ? 0 : task_name_window(task);
     for (read_rows(task); task->rows.failed || rows_left(task); read_rows(task)) {
         if (task->rows.failed)
             return task_fail(task, "`merge` of store '%s' has failed",

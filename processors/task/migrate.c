@@ -94,14 +94,14 @@ static enum step_result call_migrate(struct task *task)
     task_enter(task, CALL_MIGRATE);
     task->call_time = 0;
     task->call_max = count;
-    task->call_rows = (mr_rows){ .size = sizeof(mr_rows),
+    task->stage->rows = (mr_rows){ .size = sizeof(mr_rows),
         .n = count,
         .flags = (before.begun ? 0u : MR_ROWS_FIRST) | (count < MIGRATION_ROWS ? MR_ROWS_LAST : 0u),
         .rows = task->row_array };
     enum step_result result = STEP_OK;
-    while (result == STEP_OK && task->call_rows.next < task->call_max) {
+    while (result == STEP_OK && task->stage->rows.next < task->call_max) {
         int verdict = task->processor->migrate(
-            &task->handle, (uint16_t)task->migrating, &migration->old, &task->call_rows);
+            &task->handle, (uint16_t)task->migrating, &migration->old, &task->stage->rows);
         result = task_judge_rows(task, verdict, (uint16_t)task->migrating);
     }
     /* If the call ended early because the write batch is full, the untaken rows are passed
@@ -109,7 +109,7 @@ static enum step_result call_migrate(struct task *task)
     if (result == STEP_OK || result == STEP_FULL) {
         mr_row skipped;
         migration->cursor = before;
-        for (uint32_t i = 0; i < task->call_rows.next; i++)
+        for (uint32_t i = 0; i < task->stage->rows.next; i++)
             (void)migration_next_row(migration, i, &skipped);
     }
     task_leave(task);

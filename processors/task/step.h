@@ -77,6 +77,10 @@ enum step_result task_callback_failed(struct task *task, int verdict);
  * effects, and write a dead letter if requested. STEP_FULL means that the same row or timer must be
  * passed again in the next write batch. */
 enum step_result task_judge_item(struct task *task, int verdict, const struct dead_item *item);
+/* Count a row or a timer as skipped. `dead`: write a dead letter with the reason. STEP_FULL means
+ * that the dead letter fits only into the next write batch. */
+enum step_result task_drop_item(
+    struct task *task, bool dead, const struct dead_item *item, const char *reason);
 /* Call task_enter right before a callback of the plugin, and task_leave after it. */
 void task_enter(struct task *task, enum task_callback callback);
 void task_leave(struct task *task);
@@ -116,9 +120,25 @@ void task_note_row(struct task *task);
  * write batch. */
 enum step_result task_emit_rows(struct task *task);
 
+/* Describe the row task.row_array[index] of a store for its dead letter. */
+struct dead_item task_dead_row(const struct task *task, uint16_t store, uint32_t index);
 /* Check how many rows the plugin has taken, and act on its verdict as task_judge_item does. `store`
  * names the store in dead letters. */
 enum step_result task_judge_rows(struct task *task, int verdict, uint16_t store);
+
+/* ---- skips.c --------------------------------------------------------------------------------- */
+
+/* Return the name of the window task->emission. */
+uint64_t task_name_window(const struct task *task);
+/* Write the name of a timer to the stage. If task_request.skips has the timer, skip it, store the
+ * result of task_drop_item in *ret, and return true. */
+bool task_skip_timer(
+    struct task *task, const mr_timer *timer, const struct dead_item *item, enum step_result *ret);
+/* Write the names of the rows for `window` to the stage. If the leading ones are in
+ * task_request.skips, skip them and end the call there. Otherwise end it before such a row. */
+enum step_result task_skip_rows(struct task *task);
+/* Set result.failed_at to the current timer or row. */
+void task_note_failed_item(struct task *task);
 
 /* ---- migrate.c ------------------------------------------------------------------------------- */
 

@@ -278,6 +278,8 @@ bool task_is_full(const struct task *task)
     /* Early results may be added to a full write batch, so higher limits apply while reporting. */
     if (task->reporting)
         effects_max *= 2, bytes_max = bytes_max / 2 * 5;
+    else if (task->result.items_skipped) /* see skips.c */
+        return true;
     return task_write_batch_bytes(task) >= bytes_max || task->undo_log.count >= effects_max ||
            (!task->reporting &&
                task->counters.records - task->rollback_counters.records >= TASK_RECORDS_MAX);
@@ -287,9 +289,9 @@ void task_end_call_early(struct task *task)
 {
     if (task->callback == CALL_BATCH)
         task->stage->batch.n = task->call_max = task->current;
-    else if (task->call_rows.next < task->call_max &&
+    else if (task->stage->rows.next < task->call_max &&
              (task->callback == CALL_WINDOW || task->callback == CALL_MIGRATE))
-        task->call_rows.n = task->call_max = task->call_rows.next ? task->call_rows.next : 1;
+        task->stage->rows.n = task->call_max = task->stage->rows.next ? task->stage->rows.next : 1;
 }
 
 #define STATE_TOO_LARGE                                                                            \

@@ -117,14 +117,22 @@ enum task_job {
     TASK_QUERY,   /* read rows of a store: see task_request.query */
 };
 
-/* A record of the inputs. An offset of -1 means no record. */
+/* What the plugin was working on: a record of the inputs, an item (a timer or a row of a window),
+ * or only a callback. */
 struct task_place {
-    int64_t offset;
+    int64_t offset; /* -1: no record */
     int32_t partition;
-    uint16_t input; /* index in mr_processor.inputs */
+    uint16_t input;   /* index in mr_processor.inputs */
+    uint8_t callback; /* an enum task_callback; may be CALL_NONE for a record */
+    uint64_t item;    /* the name of the item (skips.c); 0: none */
+    uint64_t window;  /* without an item: the name of the window that was closing; 0: none */
 };
+static inline bool task_place_can_skip(const struct task_place *place)
+{
+    return place->offset >= 0 || place->item;
+}
 
-/* A record that the task does not pass to the plugin. Its position and time count as processed. */
+/* A record or an item that the task does not pass to the plugin. It counts as processed. */
 struct task_skip {
     struct task_place place;
     bool dead;          /* copy the record to the dead-letter topic, with the reason */
@@ -151,6 +159,7 @@ enum task_callback {
     CALL_TIMER,
     CALL_END,
     CALL_MIGRATE,
+    CALL_MERGE, /* only in a task_place: see task_stage.merging */
     CALL_COUNT, /* number of values */
 };
 /* Return the name of a callback as plugins declare it; "" for CALL_NONE. */
@@ -158,7 +167,7 @@ const char *task_callback_name(int callback);
 
 /* What another thread or process can see of a running callback. If the task runs in a worker
  * process, the broker shares this struct. When the process has died, the broker reads here which
- * record the plugin was processing. */
+ * record or item the plugin was processing. */
 struct task_stage {
     /* Raised when a callback starts or ends, and by host calls that belong to a record. */
     atomic_uint_fast64_t progress;
@@ -166,6 +175,10 @@ struct task_stage {
     uint32_t first;     /* batch.recs is &recs[first] */
     mr_batch batch;
     mr_rec recs[TASK_ARRAY_MAX];
+    mr_rows rows;                   /* of `window` or `migrate` */
+    uint64_t items[TASK_ARRAY_MAX]; /* the names of the rows in `window`, or of the timer */
+    uint64_t window;                /* the name of the window that closes; 0: an early result */
+    uint8_t merging;                /* the host reads a window, for which it calls `merge` */
 };
 
 /* The input of a job, filled in by the loop. Values persist from one job to the next. The task owns
@@ -194,7 +207,7 @@ struct task_request {
     /* No more input will come. The task then closes all windows, calls all event timers and `end`,
      * and sets `finished` in the result. */
     bool finish;
-    const struct task_skip *skips; /* records that the plugin must not get */
+    const struct task_skip *skips; /* records and items that the plugin must not get */
     size_t skip_count;
     struct task_query *query; /* for TASK_QUERY, which stores its rows there */
 };
@@ -203,12 +216,13 @@ struct task_request {
 struct task_result {
     enum task_status status;
     char reason[TASK_REASON_SIZE];
-    /* The record that the plugin had taken (mr_next returned it last) when a step failed. Its
-     * offset is -1 if there is none, for example in `create` and `window`. */
+    /* The record or item that the plugin had taken when a step failed, if there is one. */
     struct task_place failed_at;
-    bool more;         /* the step stopped at a limit: run another step */
-    bool finished;     /* `end` was called: see task_request.finish */
-    struct out sealed; /* the encoded record batches; `batches` has their positions */
+    bool not_started;   /* TASK_LOST: no worker process could be started */
+    bool items_skipped; /* TASK_SEALED: the items in task_request.skips have been passed */
+    bool more;          /* the step stopped at a limit: run another step */
+    bool finished;      /* `end` was called: see task_request.finish */
+    struct out sealed;  /* the encoded record batches; `batches` has their positions */
     struct sealed_batch *batches;
     size_t batch_count, batch_capacity;
     struct out checkpoint; /* TASK_SEALED: the encoded checkpoint of the write batch */

@@ -172,7 +172,8 @@ struct task {
     uint64_t call_home;
     uint64_t record_home; /* home_hash of the current key; 0: not computed */
     bool reporting;       /* early results are reported: see task_report_changes */
-    mr_rows call_rows;
+    /* The emit mode of an incomplete report in which a row was skipped, or MR_EMIT_FINAL. */
+    uint16_t skipped_emit;
     uint32_t call_max;  /* records or rows that the plugin must process in this call (`n`) */
     uint32_t call_from; /* the records before this index of the call are finished */
     uint32_t current;   /* 1 + index of the current record (or row) in the call; 0: none */

@@ -58,6 +58,7 @@ client_tests = {
   'processors/process_agreement': 300,
   'processors/process_modules': 300,
   'processors/process_query': 300,
+  'processors/process_health': 300,
   'processors/process_records': 300,
   'processors/process_run': 300,
   'processors/process_secrets': 300,

@@ -108,6 +108,7 @@ EXEMPT = {
     ("globals", "protocol/base/scope.c"): "the scope of a thread: check_failed has no argument for it",
     ("globals", "protocol/text/terminal.c"): "the first error of stdout, which belongs to the process",
     ("calls", "processors/task/host.c"): "a failed host call must not jump over the frames of a callback",
+    ("calls", "processors/isolation/stall.c"): "reads /proc",
     ("calls", "storage/platform/clock.c"): "the system clock",
     ("calls", "storage/disk/disk_posix.c"): "system calls for files",
     ("calls", "storage/disk/disk_boot.c"): "a part of it that reads /proc and /sys",

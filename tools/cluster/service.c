@@ -88,7 +88,7 @@ static int run(struct service *service)
         bool maintains = now >= maintenance_ns;
         for (size_t i = 0; i < service->member_count; i++) {
             struct member *member = &service->members[i];
-            member_poll(member, TURN_MS); /* not elapsed time: a SIGSTOP is no hang */
+            member_poll(member, TURN_MS);
             if (maintains && !member->failed) {
                 member_check_layout(member);
                 member_trim(member, service->members);

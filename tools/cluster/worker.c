@@ -55,6 +55,7 @@ static void pause_attempts(struct worker *worker, int64_t ms)
 static void *worker_main(void *context)
 {
     struct worker *worker = context;
+    atomic_store(&worker->tid, gettid());
     for (int64_t pause_ms = PAUSE_MS; !atomic_load(&worker->stop_ns);) {
         uint64_t commits = set_state(worker, WORKER_RESTORING);
         int r = run_attempt(worker);
@@ -128,8 +129,11 @@ const char *worker_hangs(struct worker *worker, int64_t passed_ms)
     int64_t limit_ms = worker->processor->settings.record_timeout_ms;
     bool waits = callback != CALL_NONE && progress == worker->seen_progress;
     worker->seen_progress = progress;
-    worker->unchanged_ms = waits ? worker->unchanged_ms + passed_ms : 0;
+    if (waits)
+        stall_add(&worker->stall, passed_ms, stall_sample(getpid(), atomic_load(&worker->tid)));
+    else
+        worker->stall = (struct stall){ 0 };
     if (callback == CALL_CREATE && limit_ms < CREATE_MS_MIN)
         limit_ms = CREATE_MS_MIN;
-    return worker->unchanged_ms > limit_ms ? task_callback_name(callback) : NULL;
+    return stall_own_ms(&worker->stall) > limit_ms ? task_callback_name(callback) : NULL;
 }

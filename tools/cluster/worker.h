@@ -22,6 +22,7 @@
 
 #include <pthread.h>
 
+#include "processors/isolation/stall.h"
 #include "processors/loop/activity.h"
 #include "processors/loop/saved_task.h"
 #include "tools/cluster/feed.h"
@@ -65,8 +66,9 @@ struct worker {
     struct worker_figures figures; /* protected by `lock` */
     char reason[JOB_ERROR_SIZE];   /* other threads read it only in WORKER_FAILED */
     /* for the main thread: see worker_hangs */
+    _Atomic pid_t tid;
     uint64_t seen_progress;
-    int64_t unchanged_ms;
+    struct stall stall;
 };
 
 /* Start a worker. Returns NULL if its thread or its eventfd cannot be created. */
@@ -77,8 +79,8 @@ void worker_ask_to_stop(struct worker *worker);
  * and returns true. */
 bool worker_join(struct worker *worker, int timeout_ms) MUST_CHECK;
 struct worker_figures worker_figures(struct worker *worker);
-/* Return the name of a callback that has made no progress for record.timeout.ms, or NULL. Call it
- * regularly, with the time since the last call. */
+/* Return the name of a callback that has made no progress for record.timeout.ms of its own time
+ * (stall.h), or NULL. Call it regularly, with the time since the last call. */
 const char *worker_hangs(struct worker *worker, int64_t passed_ms);
 
 /* ---- shared by the files of a worker --------------------------------------------------------- */

@@ -74,7 +74,13 @@ void runner_query_done(struct runner *runner)
     struct processors_query *query =
         list_entry(list_first(&runner->queries), struct processors_query, link);
     if (runner->loop.result->status == TASK_LOST) {
-        runner_lost(runner); /* the query is repeated after the restart */
+        query->deaths += runner->loop.result->reason[0] != '\0';
+        if (query->deaths == RESTARTS_KILLS_MAX) { /* otherwise it is repeated after the restart */
+            list_remove(&query->link);
+            refuse(query, -EIO, "processor '%s' can't read its state: %s", runner->processor->name,
+                runner->loop.result->reason);
+        }
+        runner_lost(runner);
     } else {
         list_remove(&query->link);
         out_bytes(&query->rows, runner->query.rows.data, runner->query.rows.len);

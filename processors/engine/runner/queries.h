@@ -29,7 +29,8 @@ struct processors_query {
     size_t rows_max;
     struct query_position position; /* where to start; updated to where to continue */
     /* Called with the status: 0, -ENOENT (no such processor or store), -EBUSY (the processor is not
-     * running) or -ESHUTDOWN (it has stopped). After an error, `error` has a message. */
+     * running), -ESHUTDOWN (it has stopped) or -EIO (the query kills its worker process). After an
+     * error, `error` has a message. */
     void (*done)(struct processors_query *query, int status);
 
     /* ---- result ---- */
@@ -41,6 +42,7 @@ struct processors_query {
     /* private */
     struct list link;
     uint32_t store_index, jobs;
+    uint32_t deaths; /* of worker processes during its jobs */
 };
 /* Start a query. Its `done` is called once, during this call or later. */
 void processors_query(struct processors *processors, struct processors_query *query);

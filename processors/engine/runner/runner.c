@@ -23,7 +23,7 @@
  *  - If the plugin returns MR_RETRY, the next step starts after 100 ms, then after twice as long
  *    each time.
  *  - If the worker process of the plugin has died, the runner starts again from its last
- *    checkpoint, in a new process (runner_restart.c).
+ *    checkpoint, in a new process (runner_restart.c). If it keeps dying, the runner is FAILED.
  *  - If a topic was deleted, an input is damaged or a callback of the plugin failed, the runner is
  *    FAILED until the processor is unloaded. Its committed positions are kept.
  *
@@ -112,7 +112,7 @@ void runner_submit(struct runner *runner, enum task_job kind)
     runner->job_kind = kind;
     runner->job_running = true;
     runner_check(runner);
-    watch_begin(runner->owner, &runner->watch);
+    watchdog_start(runner->owner);
     work_submit(processor_worker(runner->processor, runner->loop.task)->thread, &runner->job);
 }
 
@@ -155,6 +155,7 @@ static void runner_job_done(struct work_job *job)
 {
     struct runner *runner = container_of(job, struct runner, job);
     runner->job_running = false;
+    processor_worker(runner->processor, runner->loop.task)->watch.watched = false;
     task_loop_end_job(&runner->loop);
     runner_copy_metrics(runner);
     if (runner->state == RUNNER_ENDING) {

@@ -59,13 +59,12 @@ struct runner {
     struct work_job job;
     enum task_job job_kind; /* of the running job, or of the last one */
     bool job_running;
-    struct watch watch;
 
     bool converts;  /* see conversions.h */
     bool converted; /* the checkpoint in `writes` does not need the old rows any more */
     struct restarts restarts;
-    struct task_place failed_at; /* the record at which the plugin failed last; offset -1: none */
-    struct task_skip *skips;     /* records to skip; the runner owns their `reason` texts */
+    struct task_place failed_at; /* where the plugin failed last */
+    struct task_skip *skips;     /* what to skip; the runner owns the `reason` texts */
     size_t skip_count;
     struct write_batch writes;
     struct runner_journal { /* how far the sealed write batch has come: see journal.h */
@@ -119,8 +118,8 @@ void runner_start(struct runner *runner);
 void runner_stop(struct runner *runner);
 /* Retry the commit if storage has refused it with -EAGAIN. */
 void runner_space_available(struct runner *runner);
-/* Skip the record at which the plugin failed, copy it to the dead-letter topic, and start again. If
- * the runner has not failed at a record, nothing changes and the result is false. */
+/* Skip the record, timer or row at which the plugin failed, copy it to the dead-letter topic, and
+ * start again. If the runner has not failed at one, nothing changes and the result is false. */
 bool runner_skip_failed(struct runner *runner);
 /* Free a runner. If it has not stopped, its uncommitted work is lost, as in a
  * crash. Accepts NULL. */
@@ -247,12 +246,12 @@ void runner_close_task(struct runner *runner);
 
 /* ---- runner_restart.c ------------------------------------------------------------------------ */
 
-/* Restart the runner after its worker process has died (TASK_LOST). Skip a record that has killed
- * the process too often. */
+/* Restart the runner after its worker process has died (TASK_LOST). Skip what has killed the
+ * process too often, or fail: see restarts.h. */
 void runner_lost(struct runner *runner);
 /* Continue a runner that is RESTARTING or in BACKOFF, unless it must still wait. */
 void runner_continue_restart(struct runner *runner);
-/* Remove the entries of `skips` that are behind the task's position. Call it only between jobs. */
+/* Remove the entries of `skips` that the sealed write batch has passed. */
 void runner_forget_skips(struct runner *runner);
 void runner_free_skips(struct runner *runner);
 

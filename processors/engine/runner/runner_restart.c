@@ -10,11 +10,12 @@
 #include <string.h>
 
 #include "processors/engine/runner/runner.h"
+#include "processors/plugin/input_flags.h"
 #include "protocol/base/mem.h"
 
-/* ---- records to skip ------------------------------------------------------------------------- */
+/* ---- what to skip ---------------------------------------------------------------------------- */
 
-/* Make the task skip a record from the next restart on. */
+/* Make the task skip a record or an item from the next restart on. */
 static void runner_add_skip(
     struct runner *runner, const struct task_place *place, bool dead, const char *reason)
 {
@@ -31,14 +32,20 @@ static void free_reason(const struct task_skip *skip)
     mem_free(reason);
 }
 
+static bool is_passed(const struct task_loop *loop, const struct task_place *place)
+{
+    if (place->offset < 0)
+        return loop->result->items_skipped;
+    size_t input = task_find_input(loop->task, place);
+    return input != SIZE_MAX && loop->result->progress.inputs[input].position > place->offset;
+}
+
 void runner_forget_skips(struct runner *runner)
 {
     size_t kept = 0;
     for (size_t i = 0; i < runner->skip_count; i++) {
         const struct task_skip *skip = &runner->skips[i];
-        size_t input = task_find_input(runner->loop.task, &skip->place);
-        if (input != SIZE_MAX &&
-            runner->loop.result->progress.inputs[input].position > skip->place.offset)
+        if (is_passed(&runner->loop, &skip->place))
             free_reason(skip);
         else
             runner->skips[kept++] = *skip;
@@ -78,36 +85,68 @@ static void runner_restart(struct runner *runner, int64_t delay_ms)
     runner->loop.not_before_ns = runner_now_ns(runner) + delay_ms * CLOCK_NS_PER_MS;
 }
 
+/* Return whether results would stay wrong after a skip: see INPUT_NO_SKIP. */
+static bool must_not_skip(const struct runner *runner, const struct task_place *place)
+{
+    return place->offset >= 0 &&
+           runner->processor->settings.processor->inputs[place->input]->flags & INPUT_NO_SKIP;
+}
+
+/* Count a death during a job of the task, and return what follows. */
+static enum restart_action count_death(struct runner *runner)
+{
+    const struct task_result *result = runner->loop.result;
+    enum restart_action action = restarts_count(&runner->restarts, &result->failed_at);
+    runner->failed_at = result->failed_at;
+    runner->processor->deaths++;
+    /* None of these is the fault of the task's work. */
+    if (runner->stopping || runner->job_kind == TASK_QUERY || result->not_started)
+        return RESTART_AGAIN;
+    return action == RESTART_SKIP && must_not_skip(runner, &result->failed_at) ? RESTART_FAIL
+                                                                               : action;
+}
+
+static const char *describe_action(const struct runner *runner, enum restart_action action)
+{
+    if (action != RESTART_SKIP)
+        return runner->stopping ? "it stops" : "it starts again";
+    if (runner->failed_at.offset >= 0)
+        return "the record is skipped";
+    return runner->failed_at.callback == CALL_TIMER ? "the timer is skipped" : "the row is skipped";
+}
+
 void runner_lost(struct runner *runner)
 {
     const struct task_result *result = runner->loop.result;
-    int64_t delay_ms = 0;
-    if (result->reason[0]) { /* the process has ended during a job of this task */
-        bool skip;
-        delay_ms = restarts_count(&runner->restarts, &result->failed_at, &skip);
-        runner->failed_at = result->failed_at;
-        (void)snprintf(runner->reason, sizeof(runner->reason), "%s", result->reason);
-        runner->processor->deaths++;
-        platform_log(runner->owner->platform, LOG_ERROR, "processor '%s': %s; %s",
-            runner->processor->name, result->reason,
-            skip               ? "the record is skipped"
-            : runner->stopping ? "it stops"
-                               : "it starts again");
-        if (skip)
-            runner_add_skip(runner, &result->failed_at,
-                runner->processor->settings.on_error != ON_ERROR_DROP, result->reason);
+    const char *when = runner->job_kind == TASK_RESTORE ? " while it restored the state" : "";
+    if (!result->reason[0]) { /* the process has ended during a job of another task */
+        runner_restart(runner, 0);
+        return;
     }
-    runner_restart(runner, delay_ms);
+    enum restart_action action = count_death(runner);
+    if (action == RESTART_FAIL) {
+        runner_fail(runner, "%s%s; starting it again did not help", result->reason, when);
+        return;
+    }
+    (void)snprintf(runner->reason, sizeof(runner->reason), "%s%s", result->reason, when);
+    platform_log(runner->owner->platform, LOG_ERROR, "processor '%s': %s; %s",
+        runner->processor->name, runner->reason, describe_action(runner, action));
+    if (action == RESTART_SKIP)
+        runner_add_skip(runner, &result->failed_at,
+            runner->processor->settings.on_error != ON_ERROR_DROP, result->reason);
+    runner_restart(runner, restarts_delay_ms(&runner->restarts));
 }
 
 bool runner_skip_failed(struct runner *runner)
 {
-    if (runner->state != RUNNER_FAILED || runner->failed_at.offset < 0 || runner->stopping)
+    if (runner->state != RUNNER_FAILED || !task_place_can_skip(&runner->failed_at) ||
+        runner->stopping)
         return false;
     char *reason = mem_printf("skipped by the operator: %s", runner->reason);
     runner_add_skip(runner, &runner->failed_at, true, reason);
     mem_free(reason);
-    runner->failed_at.offset = -1;
+    runner->failed_at = (struct task_place){ .offset = -1 };
+    runner->restarts = (struct restarts){ 0 };
     runner_restart(runner, 0);
     runner_advance(runner);
     return true;

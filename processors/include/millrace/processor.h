@@ -60,10 +60,12 @@
  *             setting `on.error`, the processor continues after a failure that the data of a record
  *             has caused: see BAD DATA.
  *   Never     Never leave a callback by an exception, a panic or longjmp. Never block for long, and
- *             never fork. If a callback makes no progress for `max.record.ms`, the broker logs a
- *             warning; after `record.timeout.ms` it ends the process.
+ *             never fork. If a callback makes no progress for `max.record.ms`, the processor gets a
+ *             warning. After `record.timeout.ms` of CPU time or sleep, the broker ends the process.
  *   Process   A processor runs in a worker process of the broker. If this process crashes or exits,
  *             the broker starts a new one, which continues after the last committed write batch.
+ *             A record, timer or row that ends the process three times in a row is skipped as with
+ *             MR_DEAD; if there is none to blame, the processor fails.
  *             The processor can read files and the environment, except for the broker's data and
  *             secrets. Writing files, using the network, starting programs and sending signals fail
  *             with EPERM. (If the processor is loaded with --trusted, it runs in the broker's
@@ -280,7 +282,8 @@ typedef struct {
  * same window.
  */
 /* `flags` of mr_rows. MR_ROWS_FIRST: the call has the first rows of the window. MR_ROWS_LAST: the
- * call has the last rows of the window. */
+ * call has the last rows of the window. If the host skips these rows because they crash the
+ * process, the call has the flag, but mr_next_row returns no row. */
 enum { MR_ROWS_FIRST = 1, MR_ROWS_LAST = 2 };
 typedef struct {
     uint32_t size;

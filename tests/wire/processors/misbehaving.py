@@ -20,7 +20,7 @@ if harness.is_sanitized():
 HANGS = {"loop": "made no progress for", "sleep": "made no progress for"}
 KINDS = {**ENDS, **HANGS}
 LONG = "1h"  # a limit that no test reaches
-RECORD_TIMEOUTS = {kind: "2s" if kind in HANGS else LONG for kind in KINDS}
+RECORD_TIMEOUTS = {kind: "300ms" if kind in HANGS else LONG for kind in KINDS}
 
 
 DIRECTORY = tempfile.TemporaryDirectory()
@@ -114,20 +114,18 @@ def test_a_load_that_hangs_can_be_unloaded():
         assert processors.listed(broker) == {}
 
 
-def test_a_crash_while_a_window_closes_is_reported_and_repeated():
-    """There is no record to skip. So the processor starts again and again, until it is unloaded or replaced."""
+def test_a_bad_row_of_a_window_becomes_a_dead_letter():
     with broker_and_plugin() as (broker, plugin):
         for kind in KINDS:
             load(broker, plugin, kind, record_timeout_ms=RECORD_TIMEOUTS[kind])
-            produce(broker, kind, ("window", kind, 1), ("k", "after", 3))
+            produce(broker, kind, ("window", "a", 1), ("window", kind, 1), ("window", "z", 1), ("k", "after", 3))
         for kind, reason in KINDS.items():
-            least = 4 if kind in ENDS else 1
-            row = wait_for(broker, kind, lambda row: row["deaths"] >= least, "starts again")
-            assert reason in row["error"] and "`window`" in row["error"], row
-            # The second record closes the window. The first one can be committed before the second arrives.
-            assert row["lag"] in (1, 2) and row["failed_at"] is None, row
-        for kind in KINDS:
-            harness.millrace("process", "unload", kind, broker=broker)
+            row = wait_for(broker, kind, lambda row: row["lag"] == 0 and row["dead"], "has skipped the row")
+            assert (row["state"], row["dead"], row["deaths"], row["error"]) == ("RUNNING", 1, 3, None), row
+            letter, = harness.json_lines(harness.millrace("consume", f"{kind}.dead", "--json", broker=broker).stdout)
+            headers = {header["name"]: header["value"] for header in letter["headers"]}
+            assert letter["key"] == kind and headers["millrace.store"] == "commands", letter
+            assert reason in headers["millrace.reason"] and "`window`" in headers["millrace.reason"], letter
 
 
 def test_a_hanging_processor_can_be_unloaded():
@@ -158,7 +156,7 @@ def test_the_broker_stops_and_starts_with_misbehaving_processors():
             with harness.time_limit(harness.AT_ONCE_S):
                 broker.start()
             for kind, reason in ENDS.items():
-                row = wait_for(broker, kind, lambda row: row["deaths"] > 0, "starts again")
+                row = wait_for(broker, kind, lambda row: row["state"] == "FAILED", "has failed")
                 assert reason in row["error"] and "`create`" in row["error"] and row["lag"] == 1, row
             for kind in HANGS:
                 wait_for(broker, kind, lambda row: row["state"] == "RUNNING" and row["lag"] == 1, "has a lag")

@@ -272,26 +272,23 @@ TEST(worker_process, can_be_killed_in_an_endless_loop)
     end(world);
 }
 
-/* Stop the only child of this process, and wait until it has stopped. */
-static void stop_child(void)
+static void signal_only_child(int number)
 {
     char text[32];
-    siginfo_t info;
     FILE *children = fopen("/proc/thread-self/children", "r");
     cr_assert(children && fgets(text, sizeof(text), children));
     (void)fclose(children);
     pid_t child = (pid_t)strtol(text, NULL, 10);
-    cr_assert(child > 0 && kill(child, SIGSTOP) == 0);
-    cr_assert_eq(waitid(P_PID, child, &info, WSTOPPED | WNOWAIT), 0);
+    cr_assert(child > 0 && kill(child, number) == 0);
 }
 
 TEST(worker_process, is_killed_if_it_hangs_outside_of_callbacks)
 {
     struct world *world = begin("trial", NULL, 0);
-    produce(world, 0, "first");
+    produce(world, 0, "trap");
     world_start(world);
     cr_assert_eq(world_step(world, 1), TASK_SEALED, "%s", world->task->result.reason);
-    stop_child();
+    signal_only_child(SIGUSR1);
     produce(world, 0, "next");
     cr_assert_eq(world_step(world, 1), TASK_LOST);
     cr_assert_str_eq(world->task->result.reason, "its worker process hangs outside of a callback");

@@ -59,6 +59,12 @@ static int open_file(const char *path, int flags)
 
 static volatile int forever = 1;
 
+static void sleep_for_ever(int number)
+{
+    while (forever)
+        (void)sleep(1);
+}
+
 /* Execute a command. Returns 0 or an errno. */
 static int execute(mr_buf value)
 {
@@ -73,6 +79,8 @@ static int execute(mr_buf value)
     else if (is(value, "loop"))
         while (forever)
             ;
+    else if (is(value, "trap"))
+        r = signal(SIGUSR1, sleep_for_ever) == SIG_ERR ? -1 : 0;
     else if (is(value, "eat"))
         r = eat();
     else if (is(value, "thread"))
