@@ -60,6 +60,8 @@ static int compare_records(const void *a, const void *b)
     const struct listed_record *left = a, *right = b;
     if (left->time != right->time)
         return left->time < right->time ? -1 : 1;
+    if (left->at == right->at) /* copies for several tasks */
+        return (left->log > right->log) - (left->log < right->log);
     return left->at < right->at ? -1 : 1; /* in the order in which they were added */
 }
 

@@ -22,6 +22,12 @@ enum {
 
 /* ---- tasks ----------------------------------------------------------------------------------- */
 
+/* Return how many tasks read each partition of an input. Each has a log of its own for it. */
+static uint32_t count_copies(const struct run_processor *processor, size_t input)
+{
+    return targets_read_whole(processor->settings, input) ? processor->task_count : 1;
+}
+
 /* Choose the unknown numbers of partitions of the topics as a broker does, and count the
  * tasks and the logs. Returns 0, or -EINVAL with a message in driver.reason. */
 static int count_partitions(struct driver *driver, struct run_processor *processor)
@@ -34,9 +40,8 @@ static int count_partitions(struct driver *driver, struct run_processor *process
         if (!topic->partitions)
             topic->partitions = driver->partitions;
         partitions[i] = topic->partitions;
-        processor->inputs[i].first_log = processor->log_count;
-        processor->log_count += (size_t)partitions[i];
-        most = !global && partitions[i] > most ? partitions[i] : most;
+        if (!global && !targets_read_whole(settings, i) && partitions[i] > most)
+            most = partitions[i];
     }
     for (size_t i = 0; i < processor->target_count; i++) {
         struct run_topic *topic = processor->targets[i];
@@ -47,6 +52,10 @@ static int count_partitions(struct driver *driver, struct run_processor *process
     }
     int32_t tasks = module_task_count(processor->declaration, most);
     processor->task_count = (uint32_t)tasks;
+    for (size_t i = 0; i < settings->input_count; i++) {
+        processor->inputs[i].first_log = processor->log_count;
+        processor->log_count += (size_t)partitions[i] * count_copies(processor, i);
+    }
     if (targets_check_joined(settings, partitions, tasks, driver->reason, sizeof(driver->reason)))
         return -EINVAL;
     return targets_check_tables(
@@ -80,9 +89,13 @@ static void create_tasks(struct run_processor *processor)
         bool global = processor->declaration->inputs[i]->role == MR_IN_GLOBAL;
         if (global && !processor->globals.task)
             create_task(processor, &processor->globals, TASK_GLOBAL);
-        for (uint32_t p = 0; p < (uint32_t)input->topic->partitions; p++) {
-            struct run_log *log = &processor->logs[input->first_log + p];
-            log->loop = global ? &processor->globals : &processor->loops[p % processor->task_count];
+        uint32_t partitions = (uint32_t)input->topic->partitions;
+        for (uint32_t at = 0; at < partitions * count_copies(processor, i); at++) {
+            struct run_log *log = &processor->logs[input->first_log + at];
+            uint32_t p = at % partitions;
+            uint32_t task = count_copies(processor, i) > 1 ? at / partitions : p;
+            log->loop =
+                global ? &processor->globals : &processor->loops[task % processor->task_count];
             log->slot = log->loop->request->input_count;
             (void)task_loop_add_input(log->loop, (uint16_t)i, (int32_t)p, topic, &start);
         }
@@ -106,6 +119,20 @@ static void place_records(struct run_processor *processor)
         record->log = (uint32_t)(input->first_log + (size_t)record->partition);
         const mr_in_decl *declared = processor->declaration->inputs[record->input];
         record->first = declared->flags & MR_IN_FIRST || declared->role == MR_IN_GLOBAL;
+    }
+}
+
+/* Add the records of the inputs that all tasks read to the logs of the further tasks. */
+static void copy_records(struct run_processor *processor)
+{
+    struct driver_records *records = &processor->records;
+    for (size_t i = 0, count = records->count; i < count; i++) {
+        struct listed_record copy = records->records[i];
+        for (uint32_t task = 1; task < count_copies(processor, copy.input); task++) {
+            copy.log += (uint32_t)processor->inputs[copy.input].topic->partitions;
+            mem_grow(records->records, &records->capacity, records->count + 1);
+            records->records[records->count++] = copy;
+        }
     }
 }
 
@@ -301,6 +328,7 @@ int run_processor(struct driver *driver, struct run_processor *processor)
         return -ECANCELED;
     create_tasks(processor);
     place_records(processor);
+    copy_records(processor);
     records_order(records, processor->log_count, processor->settings->time_jump_max_ms,
         driver->config.now_ms + processor->settings->time_jump_max_ms);
     number_records(processor);

@@ -7,11 +7,13 @@
 #include "processors/engine/processor.h"
 #include "processors/engine/rescale/rescale.h"
 #include "processors/engine/runner/runner.h"
+#include "processors/plugin/targets.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/numbers.h"
 
 struct listing {
     struct processors_info info;
+    const struct task_settings *settings; /* of the processor whose tasks are listed; or NULL */
     struct processors_position *positions;
     size_t position_capacity;
     struct processors_metric *metrics;
@@ -95,16 +97,23 @@ static void list_position(struct listing *listing, const struct storage *storage
     int64_t end = log ? log->last_stable_offset : position;
     if (end > stop_at)
         end = stop_at;
+    info->lag += end > position ? end - position : 0;
+    name = name ? name : topic ? topic->name : "";
+    bool whole = listing->settings && targets_read_whole_topic(listing->settings, name);
+    for (size_t i = 0; whole && i < info->position_count; i++) {
+        struct processors_position *other = &listing->positions[i];
+        if (other->partition == partition && strcmp(other->topic, name) == 0) {
+            other->position = int64_min(other->position, position); /* of the slowest task */
+            return;
+        }
+    }
     mem_grow(listing->positions, &listing->position_capacity, info->position_count + 1);
     listing->positions[info->position_count++] = (struct processors_position){
-        .topic = name    ? name
-                 : topic ? topic->name
-                         : "",
+        .topic = name,
         .partition = partition,
         .position = position,
         .end = end,
     };
-    info->lag += end > position ? end - position : 0;
 }
 
 /* Return whether the worker process has died and the task has not committed anything since. The
@@ -246,6 +255,7 @@ static void list_checkpoints(struct listing *listing, const struct processor *pr
 
 static void list_tasks(struct listing *listing, const struct processor *processor)
 {
+    listing->settings = processor->has_settings ? &processor->settings : NULL;
     for (size_t i = 0; i < processor->runner_count; i++) {
         list_runner(listing, processor->runners[i]);
         list_metrics(listing, processor->runners[i]);

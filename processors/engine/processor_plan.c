@@ -6,9 +6,11 @@
 
 #include "processors/engine/processor.h"
 #include "processors/plugin/module.h"
+#include "processors/plugin/targets.h"
 #include "protocol/base/mem.h"
 
 struct plan_check {
+    const struct processor *processor;
     size_t prefix_len;
     int32_t tasks;
     bool fits;
@@ -27,8 +29,13 @@ static bool check_task(void *context, struct bytes key, struct bytes value, uint
     }
     if (task_checkpoint_read(value, &checkpoint))
         return true; /* runner_create will report this */
-    for (size_t i = 0; i < checkpoint.input_count; i++)
-        check->fits &= checkpoint.inputs[i].partition % check->tasks == index;
+    for (size_t i = 0; i < checkpoint.input_count; i++) {
+        const struct task_checkpoint_input *input = &checkpoint.inputs[i];
+        const struct topic *topic =
+            storage_topic_by_id(check->processor->owner->storage, &input->topic);
+        check->fits &= !topic || input->partition % check->tasks == index ||
+                       targets_read_whole_topic(&check->processor->settings, topic->name);
+    }
     task_checkpoint_done(&checkpoint);
     return check->fits;
 }
@@ -36,7 +43,7 @@ static bool check_task(void *context, struct bytes key, struct bytes value, uint
 static bool checkpoints_fit(const struct processor *processor, int32_t tasks)
 {
     char *prefix = mem_printf("%s/", processor->name);
-    struct plan_check check = { strlen(prefix), tasks, true };
+    struct plan_check check = { processor, strlen(prefix), tasks, true };
     store_each(processor->owner->storage, STORE_TASK, bytes_text(prefix), check_task, &check);
     mem_free(prefix);
     return check.fits;

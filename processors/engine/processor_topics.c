@@ -48,8 +48,9 @@ static int32_t most_partitions(struct partition_search *search, const struct pro
             return search->known[i].most;
     }
     for (size_t i = 0; i < processor->settings.input_count; i++) {
-        if (processor->settings.processor->inputs[i]->role == MR_IN_GLOBAL)
-            continue; /* each worker reads all of its partitions */
+        if (processor->settings.processor->inputs[i]->role == MR_IN_GLOBAL ||
+            targets_read_whole(&processor->settings, i))
+            continue; /* each worker or task reads all of its partitions */
         int32_t partitions = input_partitions(search, processor, processor->settings.inputs[i]);
         most = partitions > most ? partitions : most;
     }
@@ -142,7 +143,8 @@ bool processor_task_reads(
     const struct processor *processor, int32_t tasks, int32_t index, const struct log *log)
 {
     if (module_fixed_tasks(processor->settings.processor))
-        return log->partition % tasks == index;
+        return log->partition % tasks == index ||
+               targets_read_whole_topic(&processor->settings, log->topic->name);
     if (processor->rescale && processor->rescale->required)
         return log->partition % tasks == index && rescale_find(processor->rescale, log);
     if (log->partition == index)

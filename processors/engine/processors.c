@@ -19,6 +19,7 @@
 #include "processors/engine/runner/runner.h"
 #include "processors/isolation/secret_paths.h"
 #include "processors/plugin/internal_topics.h"
+#include "processors/plugin/targets.h"
 #include "protocol/base/mem.h"
 
 /* ---- refused requests ------------------------------------------------------------------------ */
@@ -398,7 +399,9 @@ void processors_topics_changed(struct processors *processors)
         for (size_t i = 0; i < processor->settings.input_count; i++) {
             const struct topic *topic =
                 storage_topic(processors->storage, bytes_text(processor->settings.inputs[i]));
-            now += topic ? (size_t)topic->log_count : 0;
+            size_t copies =
+                targets_read_whole(&processor->settings, i) ? processor->runner_count : 1;
+            now += topic ? copies * (size_t)topic->log_count : 0;
         }
         if (now <= inputs)
             continue;

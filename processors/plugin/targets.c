@@ -95,6 +95,7 @@ int targets_check_tables(const struct task_settings *settings, const int32_t *pa
     for (size_t stream = 0; stream < settings->input_count; stream++) {
         for (size_t table = 0; table < settings->input_count; table++) {
             if (inputs[stream]->role != MR_IN_STREAM || inputs[table]->role != MR_IN_TABLE ||
+                targets_read_whole(settings, table) ||
                 reach_same_task(partitions[stream], partitions[table], tasks))
                 continue;
             (void)snprintf(error, error_size,
@@ -106,4 +107,19 @@ int targets_check_tables(const struct task_settings *settings, const int32_t *pa
         }
     }
     return 0;
+}
+
+bool targets_read_whole(const struct task_settings *settings, size_t input)
+{
+    return module_planned_tasks(settings->processor) > 1 &&
+           settings->processor->inputs[input]->role == MR_IN_TABLE;
+}
+
+bool targets_read_whole_topic(const struct task_settings *settings, const char *topic)
+{
+    for (size_t i = 0; i < settings->input_count; i++) {
+        if (targets_read_whole(settings, i) && strcmp(settings->inputs[i], topic) == 0)
+            return true;
+    }
+    return false;
 }

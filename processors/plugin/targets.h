@@ -22,5 +22,10 @@ int targets_check_joined(const struct task_settings *settings, const int32_t *pa
 /* Check the same for each stream and each input with MR_IN_TABLE. */
 int targets_check_tables(const struct task_settings *settings, const int32_t *partitions,
     int32_t tasks, char *error, size_t error_size) MUST_CHECK;
+/* Return whether an input is a table of a query. Each task reads all its partitions, because a key
+ * can be in any of them. */
+bool targets_read_whole(const struct task_settings *settings, size_t input);
+/* Return the same for the input with this topic; false if there is none. */
+bool targets_read_whole_topic(const struct task_settings *settings, const char *topic);
 
 #endif

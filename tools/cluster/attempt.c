@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <sys/eventfd.h>
 
+#include "processors/plugin/targets.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/numbers.h"
 #include "tools/cluster/worker.h"
@@ -119,8 +120,10 @@ int attempt_run_task(struct attempt *attempt, struct task_loop *loop, enum task_
 static size_t queue_bytes(const struct job_processor *processor)
 {
     size_t partitions = 0;
-    for (size_t i = 0; i < processor->settings.input_count; i++)
-        partitions += (size_t)((processor->layout.inputs[i] - 1) / processor->layout.tasks + 1);
+    for (size_t i = 0; i < processor->settings.input_count; i++) {
+        int32_t tasks = targets_read_whole(&processor->settings, i) ? 1 : processor->layout.tasks;
+        partitions += (size_t)((processor->layout.inputs[i] - 1) / tasks + 1);
+    }
     size_t share = partitions ? WORKER_QUEUES_BYTES / partitions : 0;
     share = share < WORKER_QUEUE_BYTES_MAX ? share : WORKER_QUEUE_BYTES_MAX;
     return share > WORKER_QUEUE_BYTES_MIN ? share : WORKER_QUEUE_BYTES_MIN;

@@ -111,9 +111,11 @@ static int open_target(struct session *session, struct job_processor *processor,
 
 /* ---- the layout ------------------------------------------------------------------------------ */
 
+/* Return whether each task reads all partitions of an input. */
 static bool is_global(const struct task_settings *settings, size_t input)
 {
-    return settings->processor->inputs[input]->role == MR_IN_GLOBAL;
+    return settings->processor->inputs[input]->role == MR_IN_GLOBAL ||
+           targets_read_whole(settings, input);
 }
 
 static void layout_init(const struct job_processor *processor, struct layout *layout)
@@ -134,12 +136,14 @@ static int layout_check(
 {
     const struct task_settings *settings = &processor->settings;
     int32_t tasks = layout->tasks;
+    int32_t planned = module_planned_tasks(settings->processor);
+    bool by_key = settings->store_count && !planned; /* a query needs no key in one partition */
     *error = '\0';
     if (targets_check_joined(settings, layout->inputs, tasks, error, JOB_ERROR_SIZE))
         return -EINVAL;
     for (size_t i = 0; i < settings->input_count; i++) {
         int32_t count = layout->inputs[i];
-        if (settings->store_count && !is_global(settings, i) && count > tasks && count % tasks)
+        if (by_key && !is_global(settings, i) && count > tasks && count % tasks)
             (void)snprintf(error, JOB_ERROR_SIZE,
                 "%s has %d partitions, but the state is divided among %d tasks; give the topic a "
                 "multiple of this number",
@@ -150,7 +154,6 @@ static int layout_check(
             (void)snprintf(error, JOB_ERROR_SIZE, "%s has %d partitions, but there are %d tasks",
                 processor->targets[i], layout->targets[i].partitions, tasks);
     }
-    int32_t planned = module_planned_tasks(settings->processor);
     if (planned && planned != tasks)
         (void)snprintf(error, JOB_ERROR_SIZE,
             "its state is that of %d tasks, but this query runs in %d", tasks, planned);

@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <sys/random.h>
 
+#include "processors/plugin/targets.h"
 #include "protocol/base/mem.h"
 #include "tools/cluster/worker.h"
 #include "tools/kafka/task_offsets.h"
@@ -65,6 +66,12 @@ static struct task_checkpoint_input *find_saved(
     return NULL;
 }
 
+/* Return whether the group keeps the position in an input. It can't if several tasks read it. */
+static bool has_group_offset(const struct attempt *attempt, const struct feed *feed)
+{
+    return !targets_read_whole_topic(&attempt->processor->settings, feed->topic);
+}
+
 void positions_save(
     struct attempt *attempt, struct out *to, rd_kafka_topic_partition_list_t *offsets)
 {
@@ -78,7 +85,8 @@ void positions_save(
     for (size_t i = 0; i < saved.checkpoint.input_count; i++) {
         const struct feed *feed = &attempt->own.feeds[i];
         int64_t position = saved.checkpoint.inputs[i].position;
-        task_offsets_add(offsets, feed->topic, feed->partition, position);
+        if (has_group_offset(attempt, feed))
+            task_offsets_add(offsets, feed->topic, feed->partition, position);
         saved.inputs[i] = bytes_text(feed->topic);
         if (feed->writers) {
             writers_pass(feed->writers, position);
@@ -134,8 +142,9 @@ static int add_inputs(struct attempt *attempt, const struct saved_task *saved)
             attempt_create_task(attempt, &attempt->globals, TASK_GLOBAL);
             task_use_global(attempt->own.loop.task, attempt->globals.loop.task);
         }
-        for (int32_t p = global ? 0 : attempt->worker->index; r == 0 && p < layout->inputs[i];
-             p += global ? 1 : layout->tasks)
+        bool whole = global || targets_read_whole(settings, i);
+        for (int32_t p = whole ? 0 : attempt->worker->index; r == 0 && p < layout->inputs[i];
+             p += whole ? 1 : layout->tasks)
             r = add_input(attempt, global ? &attempt->globals : &attempt->own, saved, i, p);
     }
     return r;
@@ -192,7 +201,7 @@ static int set_positions(struct attempt *attempt, bool is_saved, bool *ret_moved
         const rd_kafka_topic_partition_t *offset =
             rd_kafka_topic_partition_list_find(offsets, feed->topic, feed->partition);
         bool own = task_offset_is_marked(offset);
-        bool moved = offset->offset >= 0 && !own;
+        bool moved = offset->offset >= 0 && !own && has_group_offset(attempt, feed);
         if (own && !is_saved)
             r = attempt_fail(attempt, -EIO,
                 "%s has lost its progress; to start without state, delete the group %s, too",

@@ -207,6 +207,8 @@ static void explain_plan(struct out *rows, struct sql_tasks tasks, const char *p
         sql_explain_step(rows, "all of this in one task: %s", tasks.reason);
         return;
     }
+    if (tasks.copies_tables)
+        sql_explain_step(rows, "each task that reads the stream keeps a copy of the tables");
     if (!tasks.grouping) {
         sql_explain_step(rows,
             "all of this in %d tasks; each record of the result keeps the partition of its input",

@@ -31,11 +31,11 @@ def listed(broker):
     return {row["name"]: row for row in broker.ask("GET", "/v1/processors")[1]["processors"]}
 
 
-def settle(broker, name, records):
+def settle(broker, name, records=None):
     def done():
         row = listed(broker)[name]
         assert not row["error"], row
-        return row["state"] == "RUNNING" and row["lag"] == 0 and row["records"] == records
+        return row["state"] == "RUNNING" and row["lag"] == 0 and records in (None, row["records"])
     harness.wait_until(done, what=f"the end of {name}")
     return listed(broker)[name]
 
@@ -117,17 +117,79 @@ def test_a_file_is_refused_if_its_state_has_other_tasks():
             harness.millrace("process", "unload", "o", "--forget", broker=broker)
 
 
+def test_each_task_finds_the_rows_of_a_table_as_one_task_does():
+    def change(version, at_ms):
+        lines = [{"key": f"k{n}", "partition": n % 3, "timestamp": at_ms, "value": {"w": version}} for n in range(7)]
+        harness.millrace("produce", "t", "-J", "-q", broker=broker, input="\n".join(map(json.dumps, lines)))
+
+    with harness.Broker() as broker:
+        sql(broker, "CREATE TABLE t (k VARCHAR PRIMARY KEY, w BIGINT) WITH (partitions = 3)")
+        change(1, START_MS)
+        begin(broker)
+        for name, tasks in (("one", 1), ("many", 4)):
+            sql(broker, f"CREATE TABLE {name} WITH (tasks = {tasks}) AS"
+                        " SELECT w, COUNT(*) AS n FROM s JOIN t ON t.k = s.k GROUP BY w")
+            settle(broker, name)
+            sql(broker, f"PAUSE {name}")
+        change(2, START_MS + 150000)
+        produce(broker, range(1000, 2000))
+        for name in ("one", "many"):
+            sql(broker, f"RESUME {name}")
+            settle(broker, name)
+            assert sql(broker, f"SELECT * FROM {name}") == [[1, 1500], [2, 500]], name
+        positions = [(row["topic"], row["partition"]) for row in listed(broker)["many"]["position"]]
+        assert len(positions) == len(set(positions)) == 4 + 3 + 4, positions
+
+
+def test_a_query_moves_to_a_cluster_and_back():
+    def mirror(source, target, *sockets):
+        harness.millrace("mirror", "groups", "-p", "groups", "--to", target.bootstrap, "--until-equal", *sockets,
+                         broker=source)
+
+    def is_equal(broker):
+        return sql(broker, "SELECT * FROM result") == sql(broker, GROUPS.format(""))
+
+    declare = "CREATE TABLE result (k VARCHAR PRIMARY KEY, n BIGINT) WITH (topic = 'groups', key_in_value = 'true')"
+    stream = "CREATE STREAM s (k VARCHAR, v BIGINT)"
+    with harness.Broker() as home, harness.Broker({"group.initial.rebalance.delay.ms": 0}) as cluster:
+        begin(home)
+        sql(home, "CREATE TABLE groups WITH (tasks = 3) AS " + GROUPS.format(""))
+        settle(home, "groups", 1000)
+        sql(home, "PAUSE groups")
+        mirror(home, cluster, "--socket", home.socket)
+        produce(cluster, range(1000, 1300))
+        file = home.directory / "groups.sql"
+        file.write_text(f"{stream}; CREATE TABLE groups AS {GROUPS.format('')}")
+        copy = harness.spawn([harness.MILLRACE, "process", "run", file, "-b", cluster.bootstrap])
+        try:
+            sql(cluster, stream)
+            sql(cluster, declare)
+            harness.wait_until(lambda: is_equal(cluster), what="the result on the cluster")
+            copy.terminate()
+            assert copy.wait(60) == 0
+        finally:
+            harness.kill(copy)
+        with harness.Broker() as back:
+            mirror(cluster, back, "--to-socket", back.socket)
+            produce(back, range(1300, 1600))
+            for text in (stream, declare, "CREATE TABLE groups WITH (tasks = 3) AS " + GROUPS.format("")):
+                sql(back, text)
+            settle(back, "groups", 1600)
+            assert is_equal(back)
+
+
 def test_explain_shows_the_tasks():
     with harness.Broker() as broker:
         sql(broker, "CREATE STREAM s (k VARCHAR, v BIGINT) WITH (partitions = 4)")
         sql(broker, "CREATE STREAM narrow (k VARCHAR, v BIGINT) WITH (partitions = 1)")
         sql(broker, "CREATE TABLE t (k VARCHAR PRIMARY KEY, v BIGINT) WITH (partitions = 4)")
         for query, expected in (
-                ("TABLE o AS " + GROUPS.format(""), "o-groups-repartition"),
+                ("TABLE o AS " + GROUPS.format(""), "o-group.rows-repartition"),
                 ("TABLE o WITH (tasks = 3) AS " + GROUPS.format(""), "3 tasks store the groups"),
                 ("TABLE o AS SELECT COUNT(*) AS n FROM s", "one task stores the groups"),
                 ("TABLE o AS SELECT k, COUNT(*) AS n FROM narrow GROUP BY k", "its input has one partition"),
                 ("TABLE o AS SELECT v, COUNT(*) AS n FROM t GROUP BY v", "in one task: the changes of a table"),
+                ("STREAM o AS SELECT t.v FROM s JOIN t ON t.k = s.k", "in one task: each task would keep a copy"),
                 ("STREAM o AS SELECT v FROM s", "all of this in 4 tasks"),
                 ("STREAM o AS SELECT k, v FROM s PARTITION BY k", "in one task: its records get new keys"),
                 ("STREAM o WITH (partitions = 4) AS SELECT v FROM s", "in one task: the partitions of its result"),

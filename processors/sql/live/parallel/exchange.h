@@ -1,5 +1,5 @@
 /*
- * exchange.h - passes the rows of a query from its reader to the tasks with the groups. See tasks.h.
+ * exchange.h - passes rows from the reader of a query to the tasks with its groups. See tasks.h.
  *
  * The records are those of task/combiner.h. Their key is that of the window store. If rows are not
  * only counted, their accumulator is that of the window store. Aggregates with stored values

@@ -42,11 +42,16 @@ static mr_processor *make_reader(struct arena *arena, const mr_processor *proces
     (void)snprintf(name, size, "%s" MODULE_READER_SUFFIX, processor->name);
     *query = *(const struct live_query *)processor->data;
     query->sends = true;
-    query->group_store = query->value_store = query->list_store = query->state_store = NO_STORE;
+    query->group_store = query->value_store = query->list_store = NO_STORE;
+    /* The stores of tables come first, and then the state, which has the aliases of their keys. */
+    size_t count = query->state_store ? (size_t)query->state_store + 1 : 0;
+    const mr_store_decl **stores = sql_new(arena, (count + 1) * sizeof(*stores));
+    memcpy(stores, processor->stores, count * sizeof(*stores));
+    query->state_store = count ? query->state_store : NO_STORE;
     *reader = *processor;
     reader->flags |= MODULE_READER;
     reader->name = name;
-    reader->stores = NULL;
+    reader->stores = stores;
     reader->window = NULL;
     reader->timer = NULL;
     reader->migrate = NULL;
@@ -62,6 +67,13 @@ static void read_groups(struct arena *arena, mr_processor *processor, const char
     *input = (mr_in_decl){ .size = sizeof(*input), .topic = topic };
     inputs[0] = input;
     processor->inputs = inputs;
+    struct live_query *query = processor->data;
+    int tables = query->state_store; /* their stores are the reader's */
+    int *const kept[] = { &query->state_store, &query->group_store, &query->value_store,
+        &query->list_store };
+    for (size_t i = 0; i < ARRAY_COUNT(kept); i++)
+        *kept[i] -= *kept[i] == NO_STORE ? 0 : tables;
+    processor->stores += tables;
     processor->batch = live_receive;
 }
 

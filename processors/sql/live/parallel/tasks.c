@@ -5,15 +5,12 @@
 
 /* ---- what a query allows --------------------------------------------------------------------- */
 
-static const char *reason_of_joins(const struct live_query *query)
+static bool looks_up(const struct live_query *query)
 {
-    if (query->stream_part)
-        return "which records of two streams meet depends on the order of all their records";
-    for (size_t i = 1; i < query->part_count; i++) {
-        if (query->parts[i].from->relation)
-            return "each record must find the table as it was at its time";
-    }
-    return NULL;
+    bool found = false;
+    for (size_t i = 1; i < query->part_count; i++)
+        found |= query->parts[i].from->relation != NULL;
+    return found;
 }
 
 static const char *reason_of_rows(const struct live_query *query)
@@ -36,8 +33,8 @@ static const char *reason_for_one(const struct live_query *query)
         return "its steps need the records of all partitions in the order of their time";
     if (plan->retracts)
         return "the changes of a table's row can be in any partition";
-    if (reason_of_joins(query))
-        return reason_of_joins(query);
+    if (query->stream_part)
+        return "which records of two streams meet depends on the order of all their records";
     if (plan->sink == SINK_ROWS)
         return reason_of_rows(query);
     if (plan->emit == EMIT_EVERY)
@@ -65,7 +62,8 @@ struct sql_tasks sql_tasks_of(const struct live_query *query, int32_t most)
     const char *reason = reason_for_one(query);
     if (reason || most <= 1)
         return (struct sql_tasks){ 1, 0, reason ? reason : "it was created with one" };
-    struct sql_tasks tasks = { .reading = most < SQL_TASKS_MAX ? most : SQL_TASKS_MAX };
+    struct sql_tasks tasks = { .reading = most < SQL_TASKS_MAX ? most : SQL_TASKS_MAX,
+        .copies_tables = looks_up(query) };
     if (query->plan.sink == SINK_ROWS)
         return tasks;
     tasks.reason = reason_for_all_groups(&query->plan);
@@ -113,6 +111,9 @@ struct sql_tasks sql_tasks_choose(const struct live_query *query, const struct s
     int32_t most = site->partitions(site->context, query->parts[0].from->relation->topic);
     if (most <= 1)
         return one_task("its input has one partition");
+    if (!asked && looks_up(query))
+        return one_task("each task would keep a copy of the whole table; the property tasks allows "
+                        "that");
     struct sql_tasks tasks = sql_tasks_of(query, asked && asked < most ? asked : most);
     int32_t partitions = tasks.grouping ? 0 : result_partitions(query, site);
     if (!partitions)

@@ -12,6 +12,9 @@
  *            combine those of each group. An internal topic brings them to the task of the query's
  *            own processor that has their group (exchange.h).
  *
+ * A record must find a table as it was at its time, so each task reads all of the table. That takes
+ * memory, and is done only if the query has the property `tasks`.
+ *
  * The number of tasks is chosen once. A hint before the statement then keeps it in the script.
  */
 #ifndef SQL_PARALLEL_TASKS_H
@@ -25,14 +28,16 @@ enum {
     SQL_GROUP_TASKS_MAX = 32,
 };
 
-/* The declared name of the internal topic. In a script of several queries, a number follows. */
-#define SQL_GROUPS_TOPIC "groups"
+/* The declared name of the internal topic, which no other topic of the script may have. In a script
+ * of several queries, a number follows. */
+#define SQL_GROUPS_TOPIC "group.rows"
 
 struct sql_tasks {
     int32_t reading;  /* tasks that read the inputs */
     int32_t grouping; /* tasks after the internal topic; 0: there is none */
     /* Why `reading` is 1, or else why `grouping` is; otherwise NULL. */
     const char *reason;
+    bool copies_tables; /* each reading task keeps the tables that it looks up */
 };
 
 /* What is known of the place where a query is to run. */

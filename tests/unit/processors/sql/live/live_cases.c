@@ -264,14 +264,14 @@ static void write_stream(struct maker *maker, const char *from)
     } else {
         out_printf(maker->text, " FROM %s", from);
     }
-    if (chance(maker, 25) && !maker->parallel) {
+    if (chance(maker, 25)) {
         out_text(maker->text, chance(maker, 50) ? " LEFT JOIN" : " JOIN");
         out_text(maker->text, " t ON t.k = s.b");
         out_text(maker->text, chance(maker, 20) ? " AND t.v > 1" : "");
         add_column(maker, "t.v", 'n');
         add_column(maker, "t.w", 'v');
     }
-    if (chance(maker, 25) && !maker->parallel) {
+    if (chance(maker, 25)) {
         out_text(maker->text, chance(maker, 50) ? " LEFT JOIN" : " JOIN");
         out_text(maker->text, " u ON s.a = u.k");
         add_column(maker, "u.w", 'v');

@@ -142,9 +142,10 @@ static bool compare_tasks(
     many.tasks = 2 + (int)(seed % 2);
     char *expected = sort_rows(run_live(made, &one, &scripts[0]));
     char *rows = sort_rows(run_live(made, &many, &scripts[1]));
+    bool copies = strstr(scripts[0], " JOIN "); /* each task counts the records of the tables */
     bool same = strcmp(expected, rows) == 0 && strncmp(rows, "error: ", 7) != 0 &&
-                one.counts.records == many.counts.records && one.counts.late == many.counts.late &&
-                one.counts.skipped == many.counts.skipped;
+                (copies || one.counts.records == many.counts.records) &&
+                one.counts.late == many.counts.late && one.counts.skipped == many.counts.skipped;
     if (!same)
         (void)fprintf(stderr,
             "seed %" PRIu64 "%s:\n%s\n\none task, %" PRIu64 " late, %" PRIu64 " bad:\n%s\n"
