@@ -36,6 +36,7 @@ processors_sources = isolation_sources + files(
   'engine/runner/runner.c',
   'engine/runner/runner_announce.c',
   'engine/runner/runner_commit.c',
+  'engine/runner/runner_gather.c',
   'engine/runner/runner_inputs.c',
   'engine/runner/runner_open.c',
   'engine/runner/runner_pause.c',

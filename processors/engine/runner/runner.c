@@ -244,6 +244,7 @@ void runner_continue(struct runner *runner)
     if (runner->index != TASK_GLOBAL)
         runner_update_watermark(runner, now);
     runner_pause(runner, now);
+    runner_gather(runner, now);
     if (task_loop_step_is_due(&runner->loop, now)) {
         runner_step(runner, now);
         return;

@@ -83,8 +83,9 @@ struct runner {
     struct list queries;          /* struct processors_query */
     struct task_query query;      /* the one that the task runs */
     int64_t timer_at_ns;
-    struct timer timer; /* for retries, commits and idle inputs */
-    int64_t pause_ms;   /* see runner_pause.c */
+    struct timer timer;       /* for retries, commits and idle inputs */
+    int64_t pause_ms;         /* see runner_pause.c */
+    int64_t gathers_until_ns; /* see runner_gather.c */
 
     size_t restoring; /* index of the store that is being restored */
     struct log *restore_log;
@@ -206,6 +207,11 @@ void runner_update_watermark(struct runner *runner, int64_t now);
 
 /* If a step is due, but the readers of the internal topics are too far behind, delay it. */
 void runner_pause(struct runner *runner, int64_t now);
+
+/* ---- runner_gather.c ------------------------------------------------------------------------- */
+
+/* If a step is due, but the reader of the query will soon bring more rows, delay it. */
+void runner_gather(struct runner *runner, int64_t now);
 
 /* ---- runner_commit.c ------------------------------------------------------------------------- */
 

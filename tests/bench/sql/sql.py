@@ -10,7 +10,7 @@ q0 to q22 are continuous queries of the benchmark Nexmark over the events of nex
 Apache-2.0; the queries in queries/ ask what its queries ask). All sides read the same topic of a Millrace broker and
 write their results to it, exactly once. `hashtags` asks for the ten most frequent hashtags of stored posts.
 
-`groups` and `trending` run only in Millrace, over 8 partitions: in one task, and in the tasks that the planner chooses.
+`groups`, `auctions` and `trending` run only in Millrace, over 8 partitions: in one task, and in a task for each.
 The last line of each has the ratios of the time and of the CPU.
 
 Before the measurement, each query runs on a small topic, and the results of the sides must be equal. Then the sides
@@ -50,15 +50,18 @@ STREAMS = ["q0", "q1", "q2", "q5", "q7", "q11", "q12", "q18", "q19", "q20", "q21
 QUESTIONS = ["hashtags"]
 # The queries that run in one task and in several: the kind of their input, and their text.
 TASKS = {
-    "groups": ("events", "SELECT auction, COUNT(*) AS n, SUM(price) AS total, MAX(price) AS most FROM bid"
-                         " WHERE event_type = 2 GROUP BY auction"),
+    "groups": ("events", "SELECT bidder % 1000 AS k, COUNT(*) AS n, SUM(price) AS total, MAX(price) AS most FROM bid"
+                         " WHERE event_type = 2 GROUP BY bidder % 1000"),
+    # An auction has few bids in each partition, so there is little to combine.
+    "auctions": ("events", "SELECT auction, COUNT(*) AS n, SUM(price) AS total, MAX(price) AS most FROM bid"
+                           " WHERE event_type = 2 GROUP BY auction"),
     "trending": ("posts", "SELECT window_start, tag, COUNT(*) AS n"
                           " FROM TABLE(TUMBLE(TABLE posts, DESCRIPTOR(_ts), INTERVAL '1' MINUTE)),"
                           " UNNEST(HASHTAGS(_value)) AS t(tag) GROUP BY window_start, window_end, tag"),
 }
 TASKS_PARTITIONS = 8
 # The rows of these results replace each other by their keys.
-TABLES = ["q18", "q19", "groups", "trending"]
+TABLES = ["q18", "q19", "groups", "auctions", "trending"]
 # What two sides may answer differently: of bids at the same ms or with the same price any may be the last or the first.
 COMPARED = {"q18": ["auction", "bidder", "dateTime"], "q19": ["auction", "rn", "price"]}
 UNCOMPARED = ["q12"]  # depends on the clock on the wall

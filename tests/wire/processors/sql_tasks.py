@@ -137,8 +137,7 @@ def test_each_task_finds_the_rows_of_a_table_as_one_task_does():
             sql(broker, f"RESUME {name}")
             settle(broker, name)
             assert sql(broker, f"SELECT * FROM {name}") == [[1, 1500], [2, 500]], name
-        positions = [(row["topic"], row["partition"]) for row in listed(broker)["many"]["position"]]
-        assert len(positions) == len(set(positions)) == 4 + 3 + 4, positions
+        assert listed(broker)["many"]["position"]["t"] == listed(broker)["one"]["position"]["t"]
 
 
 def test_a_query_moves_to_a_cluster_and_back():
