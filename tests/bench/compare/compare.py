@@ -177,11 +177,11 @@ def compare_job(sides: list[Side], job: str, rounds: int, skip: int) -> None:
 # ---- other measurements --------------------------------------------------------------------------------------
 
 def write_keys(path: pathlib.Path, keys: int, more: int) -> None:
-    """Write a record for each key, and then records with random keys."""
+    """Write a record for each key, and then records with random keys, except the first: `restart` counts on it."""
     chance = random.Random(2)
     with open(path, "w", encoding="ascii") as file:
         for number in range(keys + more):
-            key = number * SCATTER % keys if number < keys else chance.randrange(keys)
+            key = (number if number < keys else chance.randrange(keys // 100, keys)) * SCATTER % keys
             file.write(f'{{"key":"user{key}","value":{{"id":{number},"price":{number % 100}}}}}\n')
 
 
