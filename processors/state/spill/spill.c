@@ -128,9 +128,11 @@ static bool read_row(
 
 bool spill_get(struct store_spill *spill, struct bytes key, struct store_row *ret)
 {
-    if (!spill->state.put_rows || key.len >= DISK_KEY_MAX)
+    if (key.len >= DISK_KEY_MAX || !spill_filter_passes(spill, spill_group(spill, key)))
         return false;
     struct bytes entry = disk_map_get(spill->map, spill_map_key(spill, key));
+    if (!entry.data)
+        spill_filter_missed(spill, spill_group(spill, key));
     return entry.data && read_row(spill, key, entry, ret);
 }
 
@@ -156,6 +158,7 @@ bool spill_next_row(struct store_spill *spill, struct disk_cursor *cursor, struc
 
 void spill_begin_flush(struct store_spill *spill, size_t rows)
 {
+    spill->flushing = true;
     spill->flushed = 0;
     /* This comes first, because the later write of a key counts. */
     spill_delete_expired(spill, EXPIRE_VISITS * rows + EXPIRE_VISITS_MIN);
@@ -173,6 +176,7 @@ static void sample_old_row(struct store_spill *spill, struct bytes key)
 void spill_delete(struct store_spill *spill, struct bytes key)
 {
     sample_old_row(spill, key);
+    spill->filter.deleted++;
     disk_map_delete(spill->map, spill_map_key(spill, key));
 }
 
@@ -206,6 +210,8 @@ void spill_put(struct store_spill *spill, const struct store_row *row)
 void spill_end_flush(struct store_spill *spill)
 {
     spill->state.row_bytes = int64_max(spill->state.row_bytes, 0);
+    spill->flushing = false;
+    spill_filter_flushed(spill);
     spill_log_flushed(spill);
     write_meta(spill);
 }

@@ -33,6 +33,7 @@ static void expire_row(struct store_spill *spill, struct bytes key, size_t size,
     }
     disk_map_delete(spill->map, spill_map_key(spill, key));
     state->row_bytes -= (int64_t)size;
+    spill->filter.deleted++;
 }
 
 /* Visit rows that expire by their own time. Returns false at the end of the map; otherwise *row is

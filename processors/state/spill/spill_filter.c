@@ -1,12 +1,12 @@
 /*
- * A Bloom filter of the groups in a map. See spill_may_have_group in spill.h.
+ * A Bloom filter of the groups in a map. Without groups, each key is a group of its own.
  *
- * A join asks for the group of every record, and the map seldom has it. Without the filter each
- * question would open a cursor, which reads a block of every level of the map.
+ * A join asks for the group of every record, and a count for every new key. The map has a filter
+ * for keys, too, but this one is 50 times as fast, and spares a join its cursors.
  *
- * The filter is built in the order of the keys, a little for each question that it can't answer
- * yet. So it costs nothing if nobody asks, and a restart does not wait for it. When half as many
- * rows have been added as the map had, it is built again, without the rows that have gone.
+ * The filter is built in the order of the keys, a little for each read that it might have spared.
+ * So it costs nothing if all keys are found, and a restart does not wait for it. It is built again
+ * when the rows have doubled and it may still grow, or when many of its rows have been deleted.
  */
 #define XXH_INLINE_ALL
 #include <xxhash.h>
@@ -16,9 +16,9 @@
 #include "protocol/base/numbers.h"
 
 enum {
-    ROWS_OF_WORD = 4, /* with 6 after growth, 2 % of the missing groups seem to exist */
-    ROOM_MIN = 64,
-    QUESTIONS_OF_STEP = 32,
+    ROWS_OF_WORD = 3, /* with 6 after growth, 2 % of the missing groups seem to exist */
+    ROWS_MIN = 64,
+    MISSES_OF_STEP = 32,
     ROWS_OF_STEP = 8192,
 };
 
@@ -46,23 +46,28 @@ void spill_filter_free(struct store_spill *spill)
 
 void spill_filter_add(struct store_spill *spill, struct bytes key)
 {
-    if (!spill->filter.words)
-        return;
-    if (spill->filter.room-- > 0)
+    if (spill->filter.words)
         add_key(spill, key);
-    else
-        spill_filter_free(spill);
 }
 
-static void create_filter(struct store_spill *spill)
+/* Return the estimated number of rows in the map, which has had at least one. */
+static size_t count_rows(const struct spill_state *state)
 {
-    const struct spill_state *state = &spill->state;
-    int64_t rows = state->row_bytes / (state->put_bytes / state->put_rows);
-    int64_t words =
-        int64_min((rows + ROOM_MIN) / ROWS_OF_WORD, (int64_t)(spill->store->filter_bytes / 8 + 1));
-    spill->filter = (struct spill_filter){ .word_count = (size_t)int64_min(words, UINT32_MAX),
-        .room = rows / 2 + ROOM_MIN };
-    spill->filter.words = mem_zalloc_huge(spill->filter.word_count * sizeof(uint64_t));
+    return (size_t)(state->row_bytes / (state->put_bytes / state->put_rows)) + ROWS_MIN;
+}
+
+static size_t words_wanted(const struct store_spill *spill)
+{
+    size_t words = count_rows(&spill->state) / ROWS_OF_WORD;
+    return (size_t)int64_min((int64_t)words, (int64_t)(spill->store->filter_bytes / 8 + 1));
+}
+
+void spill_filter_flushed(struct store_spill *spill)
+{
+    const struct spill_filter *filter = &spill->filter;
+    if (filter->words && (words_wanted(spill) >= 2 * filter->word_count ||
+                             filter->deleted > count_rows(&spill->state)))
+        spill_filter_free(spill);
 }
 
 /* Add the groups of the next rows of the map. */
@@ -77,24 +82,45 @@ static void build_step(struct store_spill *spill)
         add_key(spill, row.key);
     if (!filter->complete)
         spill_copy(&filter->from, row.key);
-    filter->unanswered = 0;
     disk_cursor_close(cursor);
+}
+
+/* Return whether the filter has all rows of a group. */
+static bool covers(const struct store_spill *spill, struct bytes group)
+{
+    const struct spill_filter *filter = &spill->filter;
+    return filter->complete ||
+           bytes_compare(group, spill_group(spill, spill_bytes(&filter->from))) < 0;
+}
+
+bool spill_filter_passes(const struct store_spill *spill, struct bytes group)
+{
+    uint64_t bits;
+    if (!covers(spill, group))
+        return spill->state.put_rows > 0;
+    const uint64_t *word = word_of(&spill->filter, group, &bits);
+    return (*word & bits) == bits;
+}
+
+void spill_filter_missed(struct store_spill *spill, struct bytes group)
+{
+    struct spill_filter *filter = &spill->filter;
+    /* A filter that began during a flush would lack the rows written before. */
+    if (spill->flushing || covers(spill, group) || ++filter->misses < MISSES_OF_STEP)
+        return;
+    if (!filter->words) {
+        filter->word_count = words_wanted(spill);
+        filter->words = mem_zalloc_huge(filter->word_count * sizeof(uint64_t));
+        filter->deleted = 0;
+    }
+    filter->misses = 0;
+    build_step(spill);
 }
 
 bool spill_may_have_group(struct store_spill *spill, struct bytes group)
 {
-    struct spill_filter *filter = &spill->filter;
-    uint64_t bits;
-    if (!spill->state.put_rows)
+    if (!spill_filter_passes(spill, group))
         return false;
-    if (!filter->words)
-        create_filter(spill);
-    if (filter->complete ||
-        bytes_compare(group, spill_group(spill, spill_bytes(&filter->from))) < 0) {
-        const uint64_t *word = word_of(filter, group, &bits);
-        return (*word & bits) == bits;
-    }
-    if (++filter->unanswered == QUESTIONS_OF_STEP)
-        build_step(spill);
+    spill_filter_missed(spill, group);
     return true;
 }

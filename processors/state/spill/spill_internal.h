@@ -51,10 +51,10 @@ struct spill_rewritten {
 struct spill_filter {
     uint64_t *words; /* NULL: there is no filter */
     size_t word_count;
-    int64_t room;  /* rows that can be added before the filter is built again */
-    bool complete; /* otherwise it has only the groups before `from` */
+    size_t deleted; /* rows that were deleted since it was created */
+    bool complete;  /* otherwise it has only the groups before `from` */
     struct out from;
-    size_t unanswered; /* questions since the last step of building */
+    size_t misses; /* reads that it might have spared, since the last step of building */
 };
 
 struct spill_query;
@@ -71,6 +71,7 @@ struct store_spill {
     struct spill_filter filter;
     struct spill_query *queries; /* a ring; NULL until a query pauses */
     size_t next_query;
+    bool flushing;
     size_t flushed;              /* keys that this flush has written */
     struct random random;        /* chooses the samples for state.row_bytes */
     struct out key, high, value; /* memory for one call of the map */
@@ -108,6 +109,12 @@ void spill_log_expire(struct store_spill *spill);
 /* Begin to write the rows again if the changelog is too long. The map must have all rows. */
 void spill_log_flushed(struct store_spill *spill);
 
+/* Return false if a group certainly has no rows. */
+bool spill_filter_passes(const struct store_spill *spill, struct bytes group);
+/* Note a read of a group that has passed, and that has found nothing or may find nothing. */
+void spill_filter_missed(struct store_spill *spill, struct bytes group);
+/* Drop the filter if it is outdated, at the end of a flush. */
+void spill_filter_flushed(struct store_spill *spill);
 void spill_filter_add(struct store_spill *spill, struct bytes key);
 void spill_filter_free(struct store_spill *spill);
 void spill_queries_free(struct store_spill *spill);

@@ -55,6 +55,7 @@ struct disk_map {
     bool flushing;
     bool lost; /* the map looks empty, as after a failure */
     size_t cursors;
+    size_t gets;
     size_t reads; /* cursors that were opened, and their steps */
 };
 
@@ -86,6 +87,7 @@ static bool map_has(const struct disk_map *map, size_t at, struct bytes key)
 struct bytes disk_map_get(struct disk_map *map, struct bytes key)
 {
     size_t at = map_position(map, key);
+    map->gets++;
     bool found = !map->lost && map_has(map, at, key);
     return hold(&map->got, found ? held_bytes(map->entries[at].value) : bytes_of(NULL, 0));
 }

@@ -318,6 +318,30 @@ TEST(spill_kv, scans_of_missing_groups_seldom_read_the_map)
     world_end(&model.world);
 }
 
+TEST(spill_kv, new_keys_seldom_read_the_map)
+{
+    enum { ROWS = 20000 };
+    struct model model = { 0 };
+    size_t gets = 0;
+    begin(&model, 1);
+    for (uint32_t i = 0; i < ROWS; i++) {
+        uint8_t key[4];
+        int64_t count;
+        size_t before = model.world.map.gets;
+        be_put32(key, i % (ROWS - 100));
+        const struct store_row row = { .key = bytes_of(key, sizeof(key)) };
+        REQUIRE(kv_table_add(table_of(&model), &row, 1, 0, &count) == 0);
+        REQUIRE(count == 1 + i / (ROWS - 100));
+        gets += model.world.map.gets - before;
+        if (i % 1000 == 999) {
+            world_finish(&model.world, true);
+            world_flush(&model.world, true);
+        }
+    }
+    cr_assert_lt(gets, ROWS / 10);
+    world_end(&model.world);
+}
+
 TEST(spill_kv, a_queue_does_not_read_its_deleted_rows_again)
 {
     enum { ROWS = 1000 };
