@@ -66,6 +66,7 @@ static void create_task(
     const struct run_processor *processor, struct task_loop *loop, int32_t index)
 {
     task_loop_init(loop, processor->settings, index, (struct task_logger){ 0 });
+    task_use_disk(loop->task, &(struct task_disk){ .tasks = processor->task_count });
     for (size_t i = 0; i < processor->target_count; i++) {
         const struct run_topic *topic = processor->targets[i];
         loop->request->targets[i] = (struct task_target){
@@ -190,7 +191,7 @@ static int run_steps(struct driver *driver, struct run_processor *processor, str
         run_job(driver, loop, TASK_STEP);
         enum task_status status = task_loop_end_step(loop, 0);
         retries = status == TASK_RETRY ? retries + 1 : 0;
-        if (status == TASK_FAILED || retries == RETRIES_MAX) {
+        if (status == TASK_FAILED || status == TASK_LOST || retries == RETRIES_MAX) {
             char times[32] = "";
             if (retries)
                 (void)snprintf(times, sizeof(times), " (%d times)", retries);

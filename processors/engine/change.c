@@ -21,6 +21,7 @@
 #include "processors/engine/positions.h"
 #include "processors/engine/rescale/repartition.h"
 #include "processors/engine/rescale/rescale.h"
+#include "processors/engine/state_files.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
 #include "storage/write/error_text.h"
@@ -160,9 +161,11 @@ static void change_committed(struct write_batch *writes)
         next = change_next(change, p);
         if (!p->leaving)
             continue;
-        if (!change_keeps(change, p->name))
+        if (!change_keeps(change, p->name)) {
             platform_log(platform, LOG_INFO, "processor '%s' is unloaded%s", p->name,
                 change->forget ? ", with its state" : "");
+            state_files_delete(p);
+        }
         processor_free(p);
     }
     for (struct processor *next, *p = change_next(change, NULL); p; p = next) {

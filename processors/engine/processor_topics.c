@@ -212,7 +212,8 @@ int processor_check_checkpoints(struct processor *processor)
 enum topic_kind {
     TOPIC_PLAIN,
     TOPIC_COMPACTED,
-    TOPIC_INTERNAL, /* keeps each record until the readers have processed it */
+    TOPIC_CHANGELOG, /* trimmed records are deleted only with their segment, so that is small */
+    TOPIC_INTERNAL,  /* keeps each record until the readers have processed it */
 };
 
 /* Create the topic if it is missing. */
@@ -229,12 +230,19 @@ static int add_topic(const struct processor *processor, struct write_batch *writ
     char delay[] = "file.delete.delay.ms", none[] = "0";
     const struct topic_config_entry internal[] = { { policy, delete }, { time, never },
         { size, never }, { segment, segment_size }, { delay, none } };
+    char small[] = TARGETS_CHANGELOG_SEGMENT_BYTES;
+    const struct topic_config_entry changelog[] = { { policy, compact }, { segment, small },
+        { delay, none } };
     size_t count = kind == TOPIC_INTERNAL    ? ARRAY_COUNT(internal)
+                   : kind == TOPIC_CHANGELOG ? ARRAY_COUNT(changelog)
                    : kind == TOPIC_COMPACTED ? ARRAY_COUNT(compacted)
                                              : 0;
     struct uuid id = uuid_random(owner->platform->random);
     int r = write_batch_create_topic(writes, owner->storage, bytes_text(name), &id, partitions,
-        kind == TOPIC_INTERNAL ? internal : compacted, count);
+        kind == TOPIC_INTERNAL    ? internal
+        : kind == TOPIC_CHANGELOG ? changelog
+                                  : compacted,
+        count);
     return r == -EEXIST ? 0 : r; /* the write batch already creates the topic */
 }
 
@@ -247,7 +255,7 @@ static int add_changelog(
     struct topic *topic = storage_topic(storage, bytes_text(name));
     if (topic && topic->log_count < partitions)
         return write_batch_add_partitions(writes, storage, topic, partitions);
-    return add_topic(processor, writes, name, partitions, TOPIC_COMPACTED);
+    return add_topic(processor, writes, name, partitions, TOPIC_CHANGELOG);
 }
 
 static int check_added(struct processor *processor, int status)

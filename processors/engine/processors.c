@@ -20,6 +20,7 @@
 #include "processors/isolation/secret_paths.h"
 #include "processors/plugin/internal_topics.h"
 #include "processors/plugin/targets.h"
+#include "processors/state/disk/disk_files.h"
 #include "protocol/base/mem.h"
 
 /* ---- refused requests ------------------------------------------------------------------------ */
@@ -158,7 +159,7 @@ void processors_destroy(struct processors *processors)
     rewinds_done(processors);
     rescale_commits_done(processors);
     if (!processors->config.dir)
-        plugin_remove_copies(processors->plugin_dir);
+        (void)!disk_files_remove(processors->plugin_dir); /* it also has the state on disk */
     mem_free(processors->plugin_dir);
     secret_paths_destroy(processors->secrets);
     mem_free(processors);

@@ -216,6 +216,7 @@ static int import_task(const struct storage *storage, const char *name, int32_t 
     r = find_topics(storage, &saved, index, transfer);
     if (r == 0) {
         char *key = mem_printf("%s/%d", name, (int)index);
+        task_checkpoint_forget_files(&saved.checkpoint);
         task_checkpoint_write(&saved.checkpoint, &value);
         write_batch_put(writes, STORE_TASK, bytes_text(key), bytes_of(value.data, value.len));
         mem_free(key);

@@ -8,7 +8,7 @@
  * mount among them does not expose a secret. A symbolic link needs no rule, as its target decides.
  *
  * The only right that is handled is to read a file, which each ABI of Landlock has. Directories can
- * still be listed; sandbox.c forbids all changes.
+ * still be listed; sandbox.c forbids changes, unless landlock_limit_changes confines them.
  */
 #include "processors/isolation/landlock.h"
 
@@ -147,7 +147,7 @@ static void each_secret(
         add(rules, (const char *)secrets.data + at);
 }
 
-int landlock_hide(struct bytes secrets, const char *plugin, int first_fd)
+int landlock_hide(struct bytes secrets, const char *plugin, const char *own, int first_fd)
 {
     struct landlock_ruleset_attr handled = { .handled_access_fs = LANDLOCK_ACCESS_FS_READ_FILE };
     struct rules rules = { .first_fd = first_fd };
@@ -161,10 +161,36 @@ int landlock_hide(struct bytes secrets, const char *plugin, int first_fd)
             allow_entries(&rules, rules.places[i].parent);
     allow(&rules, open("/proc/self", O_PATH | O_CLOEXEC), true);
     allow(&rules, open(plugin, O_PATH | O_CLOEXEC), true);
+    if (own)
+        allow(&rules, open(own, O_PATH | O_CLOEXEC), true);
     int r = syscall(SYS_landlock_restrict_self, rules.fd, 0) < 0 ? -errno : 0;
     (void)close(rules.fd);
     for (size_t i = 0; i < rules.count; i++)
         mem_free(rules.places[i].parent);
     mem_free(rules.places);
+    return r;
+}
+
+int landlock_limit_changes(const char *directory)
+{
+    const uint64_t granted = LANDLOCK_ACCESS_FS_WRITE_FILE | LANDLOCK_ACCESS_FS_REMOVE_DIR |
+                             LANDLOCK_ACCESS_FS_REMOVE_FILE | LANDLOCK_ACCESS_FS_MAKE_DIR |
+                             LANDLOCK_ACCESS_FS_MAKE_REG;
+    const uint64_t never = LANDLOCK_ACCESS_FS_MAKE_CHAR | LANDLOCK_ACCESS_FS_MAKE_SOCK |
+                           LANDLOCK_ACCESS_FS_MAKE_FIFO | LANDLOCK_ACCESS_FS_MAKE_BLOCK |
+                           LANDLOCK_ACCESS_FS_MAKE_SYM;
+    struct landlock_ruleset_attr handled = { .handled_access_fs = granted | never };
+    int fd = (int)syscall(SYS_landlock_create_ruleset, &handled, sizeof(handled), 0), r = 0;
+    if (fd < 0)
+        return -errno;
+    struct landlock_path_beneath_attr rule = { granted,
+        open(directory, O_PATH | O_DIRECTORY | O_CLOEXEC) };
+    if (rule.parent_fd < 0 ||
+        syscall(SYS_landlock_add_rule, fd, LANDLOCK_RULE_PATH_BENEATH, &rule, 0) < 0 ||
+        syscall(SYS_landlock_restrict_self, fd, 0) < 0)
+        r = -errno;
+    if (rule.parent_fd >= 0)
+        (void)close(rule.parent_fd);
+    (void)close(fd);
     return r;
 }

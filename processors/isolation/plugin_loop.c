@@ -30,7 +30,8 @@ struct worker {
         struct arena skips; /* the records that the task skips */
     } * tasks;
     size_t task_count, task_capacity;
-    const struct task *global; /* the task TASK_GLOBAL, or NULL */
+    enum task_disk_access disk_access;
+    struct task *global; /* the task TASK_GLOBAL, or NULL */
     struct buffer_pool buffers;
     struct out head; /* the message being received */
     struct out answer;
@@ -99,8 +100,9 @@ static void worker_open(struct worker *worker)
 {
     struct cursor from = cursor_of(head_bytes(worker));
     struct worker_task opened = { .number = cursor_u64(&from) };
-    worker_require(
-        worker->has_settings ? message_open_read(&from, &worker->settings, &opened.task) : -EBADMSG,
+    worker_require(worker->has_settings ? message_open_read(&from, &worker->settings,
+                                              worker->disk_access, &opened.task)
+                                        : -EBADMSG,
         "OPEN");
     task_use_stage(opened.task, &worker->self->stage->task);
     if (task_index(opened.task) == TASK_GLOBAL)
@@ -142,6 +144,11 @@ static void worker_run(struct worker *worker)
     worker_require(message_run_read(&from, &found->skips, task_request(task), &job), "RUN");
     task_run(task, job);
     worker->answer.len = 0;
+    if (task_result(task)->status == TASK_LOST) { /* the broker then ends this process */
+        out_text(&worker->answer, task_result(task)->reason);
+        worker_answer(worker, MESSAGE_REFUSED, bytes_of(NULL, 0));
+        return;
+    }
     if (job == TASK_QUERY) {
         query_result_write(&worker->query, &worker->answer);
         worker_answer(
@@ -206,7 +213,11 @@ static void worker_free(struct worker *worker)
 
 void plugin_loop(struct worker_self *self, const struct message_load *load, const char *warning)
 {
-    struct worker worker = { .self = self };
+    struct worker worker = { .self = self,
+        .disk_access = self->is_thread    ? TASK_DISK_FREE
+                       : !load->state_dir ? TASK_DISK_ASK
+                       : self->may_write  ? TASK_DISK_GRANTED
+                                          : TASK_DISK_DENIED };
     arena_init(&worker.texts, TEXTS_MAX);
     buffer_pool_init(&worker.buffers, POOL_KEEP);
     worker_load(&worker, load, warning);

@@ -22,6 +22,7 @@ void message_load_write(const struct message_load *load, struct out *out)
     out_sized(out, bytes_or_empty(load->secrets));
     out_u8(out, (uint8_t)load->kind);
     out_sized_text(out, load->text);
+    out_sized_text(out, load->state_dir);
     out_sized_text(out, MILLRACE_VERSION);
 }
 
@@ -38,6 +39,7 @@ int message_load_read(struct bytes bytes, struct arena *arena, struct message_lo
     uint8_t kind = cursor_u8(&from);
     ret->kind = (enum worker_kind)kind;
     ret->text = cursor_sized_text(&from, arena);
+    ret->state_dir = cursor_sized_text(&from, arena);
     struct bytes release = cursor_sized(&from);
     if (from.bad || kind > WORKER_STATEMENTS)
         return -EBADMSG;
@@ -88,6 +90,9 @@ void message_open_write(struct task *task, struct out *out)
     out_u32(out, (uint32_t)request->input_count);
     for (size_t i = 0; i < request->input_count; i++)
         out_u16(out, request->inputs[i].input);
+    out_sized_text(out, task_disk(task)->path);
+    out_u32(out, task_disk(task)->tasks);
+    out_u64(out, task_disk(task)->seed);
     task_checkpoint_write(&task_result(task)->progress, out);
 }
 
@@ -107,12 +112,17 @@ static int open_task(const uint8_t *inputs, const struct task_checkpoint *start,
     return 0;
 }
 
-int message_open_read(struct cursor *from, const struct task_settings *settings, struct task **ret)
+int message_open_read(struct cursor *from, const struct task_settings *settings,
+    enum task_disk_access access, struct task **ret)
 {
     struct task_checkpoint start;
     int32_t index = cursor_i32(from);
     size_t count = cursor_count_max(from, 2, TASK_CHECKPOINT_LISTS_MAX);
     const uint8_t *inputs = cursor_bytes(from, 2 * count).data;
+    struct bytes path = cursor_sized(from);
+    struct task_disk disk = { .access = access };
+    disk.tasks = cursor_u32(from);
+    disk.seed = cursor_u64(from);
     if (from->bad || index < TASK_GLOBAL || task_checkpoint_read(cursor_rest(from), &start))
         return -EBADMSG;
     struct task *task = NULL;
@@ -122,6 +132,12 @@ int message_open_read(struct cursor *from, const struct task_settings *settings,
         r = open_task(inputs, &start, task);
     }
     task_checkpoint_done(&start);
+    if (r == 0 && path.data) {
+        char *copy = mem_strndup((const char *)path.data, path.len);
+        disk.path = copy;
+        task_use_disk(task, &disk);
+        mem_free(copy);
+    }
     if (r)
         task_destroy(task);
     else

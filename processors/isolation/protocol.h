@@ -8,7 +8,8 @@
  *     OPEN    a task and its checkpoint          ─▶
  *     CHUNK   record batches for the task        ─▶
  *     RUN     a job of the task                  ─▶
- *                                                ◀─   RESULT (result.h)
+ *                                                ◀─   RESULT (result.h); or REFUSED: the reason
+ *                                                     for TASK_LOST
  *
  * Only LOAD and RUN have an answer, and the broker sends nothing while it waits for one. The broker
  * has a proxy of each task: see task/proxy.h.
@@ -27,7 +28,7 @@
 #include "processors/task/proxy.h"
 #include "protocol/base/cursor_sized.h"
 
-enum { PROTOCOL_VERSION = 8 };
+enum { PROTOCOL_VERSION = 9 };
 
 enum message_type {
     MESSAGE_LOAD = 1,
@@ -55,7 +56,8 @@ struct message_load {
     int64_t memory_max;   /* limit in bytes for the memory of the process; 0: none */
     struct bytes secrets; /* paths that the plugin must not read, each with its NUL */
     enum worker_kind kind;
-    const char *text; /* the text of the built-in module `file`, or NULL */
+    const char *text;      /* the text of the built-in module `file`, or NULL */
+    const char *state_dir; /* the directory in which the process may write files, or NULL */
 };
 void message_load_write(const struct message_load *load, struct out *out);
 /* Decode LOAD. The texts in *ret are in the arena, and ret->secrets points into `bytes`. Returns
@@ -79,8 +81,8 @@ int message_choose_read(
 
 void message_open_write(struct task *task, struct out *out);
 /* Decode OPEN, and create its task with the given settings. */
-int message_open_read(
-    struct cursor *from, const struct task_settings *settings, struct task **ret) MUST_CHECK;
+int message_open_read(struct cursor *from, const struct task_settings *settings,
+    enum task_disk_access access, struct task **ret) MUST_CHECK;
 
 /* Encode CHUNK. If `store` is true, the chunk is from the changelog of store `index`, otherwise
  * from input `index`. `place` is the position of its batches in the shared memory (shared_place),

@@ -5,6 +5,7 @@
  *   | i64 watermark | i64 next_due | i64 next_wall_ms | u8 finished | u8 items_skipped
  *   | u64 lost lines | u32 lines × { u32 level | text }
  *   | u32 metrics × { name | i64 value }
+ *   | 3 × u64 sizes of the state | i64 restored_to of each store
  *   | u32 batches × { u32 target | u32 partition | u32 length }
  *   | checkpoint, or NULL
  */
@@ -61,6 +62,11 @@ void result_write(const struct task_result *result, struct out *out)
         out_sized_text(out, result->metrics[i].name);
         out_u64(out, result->metrics[i].value);
     }
+    out_u64(out, result->state.memory);
+    out_u64(out, result->state.memory_only);
+    out_u64(out, result->state.disk);
+    for (size_t i = 0; i < result->progress.store_count; i++)
+        out_u64(out, result->restored_to[i]);
     out_u32(out, (uint32_t)result->batch_count);
     for (size_t i = 0; i < result->batch_count; i++) {
         out_u32(out, result->batches[i].target);
@@ -118,6 +124,15 @@ static void read_metrics(struct cursor *from, struct task_result *result)
             result->metric_count++;
         }
     }
+}
+
+static void read_state(struct cursor *from, struct task_result *result)
+{
+    result->state.memory = cursor_u64(from);
+    result->state.memory_only = cursor_u64(from);
+    result->state.disk = cursor_u64(from);
+    for (size_t i = 0; i < result->progress.store_count; i++)
+        result->restored_to[i] = cursor_i64(from);
 }
 
 static bool time_is_valid(int64_t time)
@@ -288,6 +303,7 @@ static void store_checkpoint(struct task *task, const struct task_checkpoint *ch
     progress->emitting_rows_done = checkpoint->emitting ? checkpoint->emitting_rows_done : 0;
     progress->finish_at = checkpoint->finish_at;
     progress->finished = checkpoint->finished;
+    memcpy(progress->flush_ids, checkpoint->flush_ids, sizeof(progress->flush_ids));
     for (size_t i = 0; i < progress->input_count; i++) {
         progress->inputs[i].position = checkpoint->inputs[i].position;
         progress->inputs[i].time = checkpoint->inputs[i].time;
@@ -405,6 +421,7 @@ const char *result_accept(
         return fault;
     read_lines(&from, result);
     read_metrics(&from, result);
+    read_state(&from, result);
     fault = from.bad ? "invalid log lines or counters" : read_batches(&from, task, compressor);
     struct bytes encoded = cursor_sized(&from);
     if (!fault && (cursor_end(&from) || (outcome.status == TASK_SEALED) != !!encoded.data ||

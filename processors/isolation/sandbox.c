@@ -36,7 +36,7 @@ enum { SANITIZED = 1 }; /* a sanitizer reserves terabytes of memory */
 enum { SANITIZED = 0 };
 #endif
 
-enum { NICE = 5, FILES_MAX = 256 };
+enum { NICE = 5, FILES_MAX = 256, STATE_FILES_MAX = 16384 };
 
 /* ---- the end of the broker ------------------------------------------------------------------- */
 
@@ -103,7 +103,7 @@ static void set_limits(const struct message_load *load)
      * program: see core(5). */
     set_limit(RLIMIT_CORE, 1);
     if (load->kind != WORKER_STATEMENTS)
-        set_limit(RLIMIT_NOFILE, FILES_MAX);
+        set_limit(RLIMIT_NOFILE, load->state_dir ? STATE_FILES_MAX : FILES_MAX);
     if (load->memory_max && !SANITIZED)
         set_limit(RLIMIT_DATA, (rlim_t)load->memory_max);
     set_first_victim();
@@ -249,6 +249,11 @@ static const int for_network[] = { CALL(socket), CALL(socketpair), CALL(connect)
 static const int for_temporary_files[] = { CALL(unlink), CALL(unlinkat), CALL(ftruncate),
     CALL(fallocate), CALL(fsync), CALL(fdatasync), CALL(fchmod), CALL(pwritev) };
 
+/* What RocksDB needs. Landlock limits the paths. */
+static const int for_state[] = { CALL(mkdir), CALL(mkdirat), CALL(rmdir), CALL(unlink),
+    CALL(unlinkat), CALL(rename), CALL(renameat), CALL(renameat2), CALL(link), CALL(linkat),
+    CALL(fsync), CALL(fdatasync), CALL(sync_file_range) };
+
 static int allow_all(scmp_filter_ctx filter, const int *calls, size_t count)
 {
     int r = 0;
@@ -314,7 +319,20 @@ static int add_sql_rules(scmp_filter_ctx filter, enum worker_kind kind)
     return r ? r : allow_if(filter, CALL(prlimit64), 0, UINT32_MAX, 0);
 }
 
-static int filter_calls(enum worker_kind kind)
+/* O_TRUNC with O_RDONLY stays forbidden: older kernels would let it pass Landlock. */
+static int add_state_rules(scmp_filter_ctx filter)
+{
+    static const scmp_datum_t modes[] = { O_WRONLY, O_RDWR };
+    int r = allow_all(filter, for_state, ARRAY_COUNT(for_state));
+    for (size_t i = 0; r == 0 && i < ARRAY_COUNT(modes); i++) {
+        r = allow_if(filter, CALL(open), 1, O_ACCMODE, modes[i]);
+        if (r == 0)
+            r = allow_if(filter, CALL(openat), 2, O_ACCMODE, modes[i]);
+    }
+    return r;
+}
+
+static int filter_calls(enum worker_kind kind, bool may_write)
 {
     scmp_filter_ctx filter = seccomp_init(SCMP_ACT_ERRNO(EPERM));
     if (!filter)
@@ -322,6 +340,8 @@ static int filter_calls(enum worker_kind kind)
     int r = add_rules(filter);
     if (r == 0 && kind != WORKER_PLUGIN)
         r = add_sql_rules(filter, kind);
+    if (r == 0 && may_write)
+        r = add_state_rules(filter);
     if (r == 0)
         r = seccomp_load(filter);
     seccomp_release(filter);
@@ -335,15 +355,18 @@ static const char *why_no_landlock(int status)
                                    : c_strerror(-status);
 }
 
-const char *sandbox_enter(const struct message_load *load, char *missing, size_t size)
+const char *sandbox_enter(
+    const struct message_load *load, bool *ret_may_write, char *missing, size_t size)
 {
     handle_signals();
     (void)prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0);
     /* Do this before set_limits, so that the rules' descriptors can lie above RLIMIT_NOFILE. */
-    int hidden =
-        load->kind == WORKER_PLUGIN ? landlock_hide(load->secrets, load->path, FILES_MAX) : 0;
+    int hidden = load->kind == WORKER_PLUGIN
+                     ? landlock_hide(load->secrets, load->path, load->state_dir, FILES_MAX)
+                     : 0;
+    *ret_may_write = load->state_dir && !hidden && landlock_limit_changes(load->state_dir) == 0;
     set_limits(load);
-    int filtered = filter_calls(load->kind);
+    int filtered = filter_calls(load->kind, *ret_may_write);
     missing[0] = '\0';
     if (hidden)
         (void)snprintf(missing, size,

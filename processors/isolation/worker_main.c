@@ -75,7 +75,7 @@ static void serve(struct worker_start *start)
         "LOAD");
     bool is_sql = start->load.kind != WORKER_PLUGIN;
     (void)prctl(PR_SET_NAME, is_sql ? "millrace-sql" : "millrace-plugin");
-    start->warning = sandbox_enter(&start->load, missing, sizeof(missing));
+    start->warning = sandbox_enter(&start->load, &start->self.may_write, missing, sizeof(missing));
     if (is_sql && scope_init(scope, sql_failed))
         worker_exit(WORKER_EXIT_MEMORY);
     if (is_sql) {

@@ -19,6 +19,7 @@
 #include "processors/isolation/query_message.h"
 #include "processors/isolation/result.h"
 #include "processors/plugin/module.h"
+#include "processors/state/disk/disk_files.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/c_locale.h"
 
@@ -39,6 +40,7 @@ struct worker_process {
     struct out choice; /* the message CHOOSE */
     bool choice_sent;  /* this process has `choice` */
     char warning[TEXT_SIZE];
+    char *state_dir; /* NULL until a task asks for files: see TASK_DISK_ASK */
     struct child child;
     uint64_t first_number; /* number of the first task of this process */
     uint64_t next_number;
@@ -145,7 +147,10 @@ static int load_plugin(struct worker_process *process, struct channel_header *re
         secret_paths_write(process->config.secrets, &secrets);
     struct message_load load = { process->config.path, process->config.file,
         (int64_t)process->config.memory_max, bytes_of(secrets.data, secrets.len),
-        process->config.sql ? WORKER_QUERIES : WORKER_PLUGIN, process->config.text };
+        process->config.sql ? WORKER_QUERIES : WORKER_PLUGIN, process->config.text,
+        process->state_dir };
+    if (process->state_dir) /* if this fails, the process is denied its files */
+        (void)!disk_files_create(process->state_dir);
     int r = child_start(&process->child, &load, process->config.load_ms, ret, &process->head);
     out_done(&secrets);
     return r;
@@ -306,6 +311,7 @@ void worker_process_destroy(struct worker_process *process)
     out_done(&process->loaded);
     out_done(&process->choice);
     out_done(&process->head);
+    mem_free(process->state_dir);
     free_text(process->config.program);
     free_text(process->config.path);
     free_text(process->config.file);
@@ -427,6 +433,22 @@ static void wait_for_answer(struct worker_process *process)
     }
 }
 
+/* End the process, because a task has lost its files or asks for the right to write them. */
+static void renew_process(struct worker_process *process, struct task *task)
+{
+    char text[TEXT_SIZE];
+    struct task_result *result = task_edit_result(task);
+    struct bytes reason = bytes_or_empty(head_bytes(process));
+    const char *path = task_disk(task)->path, *slash = strrchr(path, '/');
+    task_result_clear(result);
+    result->status = TASK_LOST;
+    (void)snprintf(
+        result->reason, sizeof(result->reason), "%.*s", (int)reason.len, (const char *)reason.data);
+    if (!process->state_dir)
+        process->state_dir = mem_strndup(path, slash ? (size_t)(slash - path) : 0);
+    end_process(process, NULL, text, sizeof(text));
+}
+
 /* Wait for the result of a job, and store it in the task. Returns 0 on success. Returns -EBADMSG
  * and sets *ret_fault if the result is invalid. Any other error means that the process has died. */
 static int receive_result(
@@ -447,6 +469,12 @@ static int receive_result(
             process->child.socket, out_add(&result->sealed, header.data_len), header.data_len);
     if (r)
         return r;
+    /* A process may ask only once, and can lose files only after that. */
+    if (header.type == MESSAGE_REFUSED && task_disk(task)->path &&
+        (process->state_dir ? process->head.len && process->head.data[0] : !process->head.len)) {
+        renew_process(process, task);
+        return 0;
+    }
     if (header.type != MESSAGE_RESULT)
         *ret_fault = "an unexpected message";
     else if (job == TASK_QUERY)

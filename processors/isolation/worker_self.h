@@ -24,6 +24,7 @@ struct worker_self {
     struct shared_stage *stage;
     uint8_t *input; /* record batches that the broker has written: see shared.h; or NULL */
     bool is_thread;
+    bool may_write; /* see sandbox_enter */
     struct scope scope;
     /* Set the flag that cancels the present statement of a thread, or NULL. NULL in a process. */
     void (*cancel_by)(struct worker_self *self, atomic_bool *flag);

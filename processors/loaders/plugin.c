@@ -16,7 +16,6 @@
  */
 #include "processors/loaders/plugin.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -579,16 +578,6 @@ void plugin_end_copy(struct plugin_copy *copy, bool usable)
         (void)unlink(copy->path);
     mem_free(copy->path);
     *copy = (struct plugin_copy){ 0 };
-}
-
-void plugin_remove_copies(const char *dir)
-{
-    DIR *files = opendir(dir);
-    for (const struct dirent *file; files && (file = readdir(files));)
-        (void)unlinkat(dirfd(files), file->d_name, 0);
-    if (files)
-        (void)closedir(files);
-    (void)rmdir(dir);
 }
 
 void plugin_close(struct plugin *plugin)

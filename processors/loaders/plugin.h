@@ -85,8 +85,6 @@ int plugin_make_copy(struct plugin_copy *copy, const char *file, const char *dir
 /* Free the path. If the plugin is not usable, also delete a copy that plugin_make_copy has
  * created. */
 void plugin_end_copy(struct plugin_copy *copy, bool usable);
-/* Delete the directory of the copies, if it exists. */
-void plugin_remove_copies(const char *dir);
 
 /* Unload the plugin, but keep the copy on disk. None of the plugin's code may be running. Accepts a
  * zeroed struct. */

@@ -152,8 +152,15 @@ static int set_workers(struct task_settings *settings, const char *value)
 
 static int set_state_bytes(struct task_settings *settings, const char *value)
 {
+    settings->has_state_bytes_max = true;
     return parse_number_within(
         value, QUANTITY_SIZE, 1 << 16, INT64_C(2) << 30, &settings->state_bytes_max);
+}
+
+static int set_state_disk(struct task_settings *settings, const char *value)
+{
+    return parse_number_within(
+        value, QUANTITY_SIZE, 1 << 16, INT64_C(1) << 50, &settings->state_disk_max);
 }
 
 static int set_compression(struct task_settings *settings, const char *value)
@@ -176,6 +183,7 @@ static const struct common_key {
     { "memory.max", "a size from 16m on", set_memory_max },
     { "workers", "a number from 1 to 64", set_workers },
     { "state.bytes.max", "a size from 64k to 2g", set_state_bytes },
+    { "state.disk.max", "a size from 64k on", set_state_disk },
     { "compression", "none, gzip, snappy, lz4 or zstd", set_compression },
     { "on.error", "fail, dead or drop", set_on_error },
 };
@@ -488,6 +496,7 @@ static void settings_set_defaults(struct task_settings *settings, const mr_proce
         .max_record_ms = 1000,
         .record_timeout_ms = 10000,
         .state_bytes_max = 256 << 20,
+        .state_disk_max = INT64_C(100) << 30,
         .on_error = processor->flags & MR_P_DEAD   ? ON_ERROR_DEAD
                     : processor->flags & MR_P_DROP ? ON_ERROR_DROP
                                                    : ON_ERROR_FAIL,

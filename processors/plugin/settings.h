@@ -26,7 +26,8 @@
  *   memory.max            memory limit of each worker process (half of the machine's memory)
  *   workers               how many tasks run at the same time, each in a worker process of its own
  *                         (1; in a bounded run, the number of cores)
- *   state.bytes.max       memory limit for the stores of one task (256m)
+ *   state.bytes.max       memory for one task's state; more goes to disk (192m for each worker)
+ *   state.disk.max        disk space for the state of one task (100g)
  *   compression           codec of the output batches (none)
  *   on.error              fail, dead or drop: what to do with a record if a host call fails because
  *                         of its data. fail stops the processor; dead copies the record to the
@@ -110,8 +111,9 @@ struct task_settings {
     struct setting_value *values;
     bool start_latest;
     int64_t idle_ms, time_jump_max_ms, commit_interval_ms, max_record_ms, state_bytes_max;
-    int64_t record_timeout_ms, memory_max;
-    int64_t workers; /* 0: not given */
+    int64_t record_timeout_ms, memory_max, state_disk_max;
+    bool has_state_bytes_max; /* it is not the default */
+    int64_t workers;          /* 0: not given */
     enum idle_advance idle_advance;
     enum on_error on_error;
     enum codec compression;

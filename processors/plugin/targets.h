@@ -7,6 +7,8 @@
 /* segment.bytes of internal topics. Processed records are deleted only with their whole segment.
  * Kafka Streams uses the same size for its repartition topics. */
 #define TARGETS_INTERNAL_SEGMENT_BYTES "52428800"
+/* The same for the changelogs in a broker. */
+#define TARGETS_CHANGELOG_SEGMENT_BYTES "16777216"
 
 /* Return the names in the order of task.targets: outputs, changelogs, dead letters. The caller
  * frees each name and the array. */

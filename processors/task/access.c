@@ -158,7 +158,7 @@ const struct task_stage *task_stage(const struct task *task)
     return task->stage;
 }
 
-void task_use_global(struct task *task, const struct task *global)
+void task_use_global(struct task *task, struct task *global)
 {
     task->global = global;
 }

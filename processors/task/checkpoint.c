@@ -13,9 +13,10 @@
  *   | u32 stores × { u16 len, name | u16 kind | u16 version | i64 size | i64 step
  *                   | uuid changelog | i64 log_start | i64 closed_end
  *                   | u16 window kind | u8 unreported | i64 old_end | i64 offset }
+ *   | 2 × u64 flush ids, which are 0 without files
  *   | only if an input has a pending record: u32 index of the input | u32 len, the record
  *
- * In version 3, a store ends after `old_end`.
+ * In version 3, a store ends after `old_end`, and nothing follows the stores.
  * Version 2 has no finish_at and finished, an input ends after `log unconfirmed`, and a store after
  * `closed_end`.
  * Version 1 has 5 counters (without `ahead`), and an input ends after `order seq`: every timestamp
@@ -77,6 +78,8 @@ void task_checkpoint_write(const struct task_checkpoint *checkpoint, struct out 
         out_u64(out, store->old_end);
         out_u64(out, store->offset_ms);
     }
+    for (size_t i = 0; i < 2; i++)
+        out_u64(out, checkpoint->flush_ids[i]);
     for (size_t i = 0; i < checkpoint->input_count; i++) {
         if (!checkpoint->inputs[i].pending.len)
             continue;
@@ -178,6 +181,10 @@ int task_checkpoint_read(struct bytes from, struct task_checkpoint *ret)
     checkpoint.finish_at = version < 3 ? TASK_NO_TIME : cursor_i64(&cursor);
     checkpoint.finished = version < 3 ? false : cursor_u8(&cursor);
     checkpoint_read_lists(&cursor, version, &checkpoint);
+    if (version > 3) {
+        checkpoint.flush_ids[FLUSH_LAST] = cursor_u64(&cursor);
+        checkpoint.flush_ids[FLUSH_NEXT] = cursor_u64(&cursor);
+    }
     if (version > 3 && cursor.left)
         checkpoint_read_pending(&cursor, &checkpoint);
     if (cursor_end(&cursor)) {

@@ -79,6 +79,8 @@ struct task_counters {
     uint64_t ahead; /* records whose timestamp never counted: see partition_clock.h */
 };
 
+enum { FLUSH_LAST, FLUSH_NEXT };
+
 struct task_checkpoint {
     uint64_t seq; /* number of the write batch, counted from 1 */
     int64_t watermark;
@@ -93,12 +95,25 @@ struct task_checkpoint {
     size_t input_count;
     struct task_checkpoint_store *stores;
     size_t store_count;
+    /* The ids of the files from which the state may be restored (spill.h); 0: none. Whoever changes
+     * the changelogs or their offsets must call task_checkpoint_forget_files. */
+    uint64_t flush_ids[2];
 };
 
 /* Return the checkpoint of a task that has not processed anything. */
 static inline struct task_checkpoint task_checkpoint_new(void)
 {
     return (struct task_checkpoint){ .watermark = TASK_NO_TIME, .finish_at = TASK_NO_TIME };
+}
+
+static inline bool task_checkpoint_has_files(const struct task_checkpoint *checkpoint)
+{
+    return checkpoint->flush_ids[FLUSH_NEXT] != 0;
+}
+
+static inline void task_checkpoint_forget_files(struct task_checkpoint *checkpoint)
+{
+    checkpoint->flush_ids[FLUSH_LAST] = checkpoint->flush_ids[FLUSH_NEXT] = 0;
 }
 
 /* Return the store of this name, or NULL. */

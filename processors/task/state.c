@@ -33,6 +33,8 @@ static void append_change(void *context, const struct store_row *row)
         record.headers = bytes_of(task->scratch.data, task->scratch.len);
         record.header_count = 1;
     }
+    task->spill.records++;
+    task->spill.bytes += row->key.len + row->value.len;
     if (writer->status == 0)
         writer->status = outputs_append(&task->outputs, writer->target, task->index, &record,
             CODEC_NONE, task->request.targets[writer->target].size_max);
@@ -90,6 +92,7 @@ void task_update_progress(struct task *task)
     progress->emitting_rows_done = task->emission.rows_done;
     progress->finish_at = task->finish_at;
     progress->finished = task->end_called;
+    memcpy(progress->flush_ids, task->spill.ids, sizeof(progress->flush_ids));
     for (size_t i = 0; i < task->input_count; i++) {
         progress->inputs[i].position = task->inputs[i].reader.position;
         progress->inputs[i].time = task->inputs[i].time;
@@ -102,11 +105,14 @@ void task_update_progress(struct task *task)
 
 void task_write_checkpoint(struct task *task)
 {
+    task_name_next_flush(task);
     for (size_t i = 0; i < task->settings->store_count; i++) {
         struct task_store *store = &task->stores[i];
         if (store->migration && !store->migration->cursor.done)
             continue; /* the old rows are needed */
         int64_t start = store->rows->ops->changelog_start(store->rows);
+        if (task->spill.ids[FLUSH_LAST] && task_store_spills(task, i))
+            start = int64_min(start, store->log_flushed);
         if (store->migration && start < store->migration->new_begin)
             start = store->migration->new_begin;
         if (start < store->log_begin)
@@ -175,6 +181,7 @@ int task_apply_checkpoint(struct task *task, const struct task_checkpoint *check
     task->finish_at = checkpoint->finish_at;
     task->end_called = checkpoint->finished;
     task->counters = checkpoint->counters;
+    memcpy(task->spill.ids, checkpoint->flush_ids, sizeof(task->spill.ids));
     task_keep_versions(task, checkpoint);
     task_update_progress(task);
     for (size_t i = 0; i < checkpoint->store_count; i++) {
@@ -221,6 +228,8 @@ static enum step_result restore_store(struct task *task, struct task_store *stor
                 "changelog of store '%s': the record at offset %lld was not written by the "
                 "processor; only the processor may produce to this topic",
                 store->spec->decl->name, (long long)head->offset);
+        task->spill.records++;
+        task->spill.bytes += row.key.len + row.value.len;
         store->changelog_reader.position = head->offset + 1;
         input_reader_take(&store->changelog_reader);
     }
@@ -238,5 +247,7 @@ enum step_result task_restore(struct task *task)
     enum step_result result = STEP_OK;
     for (size_t i = 0; i < task->settings->store_count && result == STEP_OK; i++)
         result = restore_store(task, &task->stores[i]);
+    for (size_t i = 0; i < task->settings->store_count; i++)
+        task->result.restored_to[i] = task->stores[i].changelog_reader.position;
     return result;
 }

@@ -26,7 +26,7 @@ enum step_result {
 
 /* Create the empty rows of a store, as store->spec describes them. */
 void task_create_store(struct task *task, struct task_store *store);
-/* Return whether the stores take no more memory than state.bytes.max. */
+/* Return whether the stores that can't move to disk take no more memory than state.bytes.max. */
 bool task_state_fits(const struct task *task);
 /* Return whether the write batch has reached one of its limits and must be sealed. */
 bool task_is_full(const struct task *task);

@@ -92,6 +92,7 @@ struct task *task_create(const struct task_settings *settings, int32_t index)
     task->request.targets = mem_zalloc(task->request.target_count, sizeof(*task->request.targets));
     task->request.store_count = task->result.progress.store_count = settings->store_count;
     task->request.log_next = mem_zalloc(settings->store_count, sizeof(*task->request.log_next));
+    task->result.restored_to = mem_zalloc(settings->store_count, sizeof(int64_t));
     task->result.progress.stores =
         mem_zalloc(settings->store_count, sizeof(*task->result.progress.stores));
     task_update_progress(task);
@@ -183,6 +184,8 @@ void task_destroy(struct task *task)
         migration_free(store->migration);
         mem_free(store->versions);
     }
+    task_spill_done(task);
+    mem_free(task->result.restored_to);
     for (size_t i = 0; i < task->result.metric_count; i++)
         mem_free(task->result.metrics[i].name);
     for (size_t i = 0; i < TASK_SCANS_MAX; i++) {
@@ -258,18 +261,22 @@ static size_t state_bytes(const struct task *task)
     return bytes;
 }
 
-/* Return whether the open windows take more than half of the memory that the other stores leave. */
+/* Return whether the open windows take more than half of the memory that the other stores leave.
+ * Stores that can move to disk do not count. */
 static bool windows_are_crowded(const struct task *task)
 {
     size_t windows = 0;
     for (size_t i = 0; i < task->settings->store_count; i++)
-        windows += task->stores[i].windows ? task->stores[i].rows->bytes : 0;
-    return state_bytes(task) + windows > (size_t)task->settings->state_bytes_max;
+        windows += task->stores[i].windows && !task_store_spills(task, i)
+                       ? task->stores[i].rows->bytes
+                       : 0;
+    return task_store_bytes(task, false) + windows > (size_t)task->settings->state_bytes_max;
 }
 
 bool task_state_fits(const struct task *task)
 {
-    return state_bytes(task) <= (size_t)task->settings->state_bytes_max;
+    size_t max = (size_t)task->settings->state_bytes_max;
+    return state_bytes(task) <= max || task_store_bytes(task, false) <= max;
 }
 
 bool task_is_full(const struct task *task)
@@ -282,7 +289,8 @@ bool task_is_full(const struct task *task)
         return true;
     return task_write_batch_bytes(task) >= bytes_max || task->undo_log.count >= effects_max ||
            (!task->reporting &&
-               task->counters.records - task->rollback_counters.records >= TASK_RECORDS_MAX);
+               (task->counters.records - task->rollback_counters.records >= TASK_RECORDS_MAX ||
+                   task_must_evict(task)));
 }
 
 void task_end_call_early(struct task *task)
@@ -295,14 +303,19 @@ void task_end_call_early(struct task *task)
 }
 
 #define STATE_TOO_LARGE                                                                            \
-    "the stores take more memory than state.bytes.max (%lld bytes): keep less state or raise it"
+    "the stores take more memory than state.bytes.max (%lld bytes): keep less state or raise "     \
+    "it%s%s"
+#define STATE_TOO_LARGE_ARGUMENTS(task)                                                            \
+    (long long)(task)->settings->state_bytes_max,                                                  \
+        (task)->spill.why_disabled ? "; they can't move to disk: " : "",                           \
+        (task)->spill.why_disabled ? (task)->spill.why_disabled : ""
 
 int task_check_limits(struct task *task)
 {
     size_t bytes = task_write_batch_bytes(task);
     if (!task_state_fits(task))
-        return task_fail_effect(task, FAULT_PROGRAM, MR_ELIMIT, STATE_TOO_LARGE,
-            (long long)task->settings->state_bytes_max);
+        return task_fail_effect(
+            task, FAULT_PROGRAM, MR_ELIMIT, STATE_TOO_LARGE, STATE_TOO_LARGE_ARGUMENTS(task));
     if (bytes > task->request.write_batch_bytes_max)
         return task_fail_effect(task, FAULT_SIZE, MR_ELIMIT,
             "the effects of one record are larger than one write batch can be (%zu bytes)",
@@ -344,12 +357,18 @@ static void copy_pending(struct task_pending *to, const struct task_pending *fro
     task_pending_set(to, from->slot, bytes_of(from->saved.data, from->saved.len));
 }
 
-static void begin_write_batch(struct task *task)
+/* Finish the previous write batch, and move state to disk if that is due. Lookups fill the memory of
+ * the global tables, too. Returns false if the job must stop. */
+static bool make_room(struct task *task)
 {
     if (task->write_batch_sealed)
         finish_write_batch(task, true);
-    task_result_clear(&task->result);
     task_begin_migration(task);
+    return task_spill(task, false) && (!task->global || make_room(task->global));
+}
+
+static void begin_write_batch(struct task *task)
+{
     task->rollback_watermark = task->watermark;
     task->watermark_max = task->aligns || task_is_pending(task) ? task->watermark : INT64_MAX;
     copy_pending(&task->rollback_pending, &task->pending);
@@ -424,7 +443,7 @@ static enum step_result next_array(struct task *task)
 {
     task_apply_changes(task, task->rec_count, INT64_MAX);
     if (!task_state_fits(task))
-        return task_fail(task, STATE_TOO_LARGE, (long long)task->settings->state_bytes_max);
+        return task_fail(task, STATE_TOO_LARGE, STATE_TOO_LARGE_ARGUMENTS(task));
     return task_is_full(task) ? STEP_FULL : task_fill_array(task);
 }
 
@@ -499,6 +518,8 @@ static enum step_result seal_write_batch(struct task *task)
     enum step_result result = task_append_changelogs(task);
     if (result != STEP_OK)
         return result;
+    if (task_files_have_failed(task))
+        return STEP_FAILED;
     int error = combiner_flush(task);
     if (!error)
         error = outputs_seal(&task->outputs, &task->compressor, &task->result.sealed,
@@ -561,14 +582,22 @@ void task_run(struct task *task, enum task_job job)
     if (job == TASK_QUERY) {
         task->result.status = TASK_IDLE;
         task_query(task, task->request.query);
+        task_check_files(task, false);
         return;
     }
-    if (job != TASK_STEP)
-        task_result_clear(&task->result); /* a step does this when it begins a write batch */
+    bool stopped = false;
+    task_result_clear(&task->result);
     switch (job) {
     case TASK_CREATE: result = create_instance(task); break;
-    case TASK_RESTORE: result = task_restore(task); break;
-    case TASK_STEP: result = task_step(task); break;
+    case TASK_RESTORE:
+        stopped = !task_resume_files(task);
+        result = stopped ? STEP_FAILED : task_restore(task);
+        stopped |= result == STEP_OK && !task_spill(task, true);
+        break;
+    case TASK_STEP:
+        stopped = !make_room(task);
+        result = stopped ? STEP_FAILED : task_step(task);
+        break;
     case TASK_END: task_destroy_instance(task); break;
     case TASK_QUERY: break;
     }
@@ -581,6 +610,8 @@ void task_run(struct task *task, enum task_job job)
     task->result.next_due = task_next_due(task);
     task->result.next_wall_ms =
         task->timers ? task_timers_next(task->timers, MR_CLOCK_WALL) : INT64_MAX;
+    if (job != TASK_END)
+        task_check_files(task, stopped);
 }
 
 /* ---- effects on outputs ---------------------------------------------------------------------- */

@@ -37,7 +37,8 @@
  *   enough: it may hold the watermark back for at most idle.ms. If no partition has had a new
  *   record for idle.ms, none is active (a silence). The first record after a silence makes all
  *   partitions active again, because the others may have records of the same burst.
- *   If open windows take too much memory (state.bytes.max), only partitions with new records count.
+ *   If open windows take too much memory (state.bytes.max) and can't move to disk, only partitions
+ *   with new records count.
  *   The time of an internal topic does not follow its records, but the times of the tasks that
  *   write it (processors/loop/writers.h). It advances between two steps, so a window or a timer can
  *   come after records with a later time.
@@ -103,8 +104,8 @@ enum task_status {
     TASK_SEALED, /* the write batch must be committed */
     TASK_RETRY,  /* the write batch was undone; try again later */
     TASK_FAILED, /* the write batch was undone; `reason` says why */
-    /* The worker process that held the state of the task has ended; `reason` says why. Destroy the
-     * task, and create it again from its last checkpoint. */
+    /* The worker process that held the state of the task has ended, or its files have failed;
+     * `reason` says why. Destroy the task, and create it again from its last checkpoint. */
     TASK_LOST,
 };
 
@@ -212,6 +213,13 @@ struct task_request {
     struct task_query *query; /* for TASK_QUERY, which stores its rows there */
 };
 
+/* The size of a task's state in bytes. */
+struct task_state_size {
+    uint64_t memory;
+    uint64_t memory_only; /* the part of `memory` that can't move to disk: see state.bytes.max */
+    uint64_t disk;        /* see state.disk.max */
+};
+
 /* What the last job has done, and how far the task has come. */
 struct task_result {
     enum task_status status;
@@ -239,6 +247,26 @@ struct task_result {
     /* the watermark at which the next window closes or event timer fires; INT64_MAX: none */
     int64_t next_due;
     int64_t next_wall_ms; /* wall-clock time of the next timer; INT64_MAX: none */
+    struct task_state_size state;
+    bool files_failed; /* TASK_LOST in this process; a proxy never has it set */
+    /* For each store: the changelog records before this offset need not be restored; 0 at first. If
+     * the checkpoint has files, run TASK_RESTORE once without chunks to find out what they hold. */
+    int64_t *restored_to;
+};
+
+/* Where a task keeps the state that does not fit into memory (spill.h). */
+struct task_disk {
+    const char *path; /* a directory for this task alone; NULL: a temporary one */
+    uint32_t tasks;   /* how many tasks share the default memory of a worker */
+    uint64_t seed;    /* differs each time the task is created */
+    enum task_disk_access {
+        TASK_DISK_FREE,
+        /* For a worker process, which at first can't write files. When the task needs them, its job
+         * ends with TASK_LOST and an empty reason. The next process is granted or denied them. */
+        TASK_DISK_ASK,
+        TASK_DISK_GRANTED,
+        TASK_DISK_DENIED,
+    } access;
 };
 
 struct task;
@@ -266,7 +294,9 @@ void task_set_changelog(struct task *task, size_t store, struct uuid id, int64_t
 void task_use_stage(struct task *task, struct task_stage *stage);
 /* Let the task look up global tables in `global`: the task TASK_GLOBAL that runs on the same
  * thread, or NULL. */
-void task_use_global(struct task *task, const struct task *global);
+void task_use_global(struct task *task, struct task *global);
+/* Let the task use files. Without this call its state stays in memory. The path is copied. */
+void task_use_disk(struct task *task, const struct task_disk *disk);
 
 /* ---- jobs ------------------------------------------------------------------------------------ */
 
@@ -306,6 +336,8 @@ bool task_is_converting(const struct task *task);
 
 const struct task_settings *task_settings(const struct task *task);
 int32_t task_index(const struct task *task);
+/* Return what task_use_disk has set; otherwise zeros. */
+const struct task_disk *task_disk(const struct task *task);
 const struct task_stage *task_stage(const struct task *task);
 /* Return the number and the size of the chunks that an input holds. */
 size_t task_chunks_held(const struct task *task, size_t input);

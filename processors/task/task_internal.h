@@ -10,6 +10,7 @@
 #include "processors/state/tables/timers.h"
 #include "processors/state/windows/window_store.h"
 #include "processors/task/migrate.h"
+#include "processors/task/spill.h"
 #include "processors/task/task.h"
 #include "protocol/base/arena.h"
 #include "protocol/kafka/compress.h"
@@ -64,6 +65,7 @@ struct task_store {
     struct task_versions *versions; /* of a table: see lookups.h; or NULL */
     int64_t log_begin; /* the changelog has no records of this store before this offset */
     int64_t log_start; /* the changelog offset from which the last checkpoint restores the store */
+    int64_t log_flushed;         /* the end of the changelog at the last flush: see spill.h */
     struct migration *migration; /* set while old rows are converted; otherwise NULL */
     /* early results were pending at the last checkpoint: report all keys after the restore */
     bool unreported;
@@ -116,8 +118,8 @@ struct task {
     mr_task handle; /* passed to the plugin; must be the first member */
     const struct task_settings *settings;
     const mr_processor *processor;
-    int32_t index;             /* see task_create */
-    const struct task *global; /* see task_use_global */
+    int32_t index;       /* see task_create */
+    struct task *global; /* see task_use_global */
     struct task_input *inputs;
     size_t input_count, input_capacity;
     struct task_store *stores; /* array of settings->store_count stores */
@@ -201,6 +203,7 @@ struct task {
     struct out scratch;  /* encoded headers of the record being written */
     mr_iter scans[TASK_SCANS_MAX];
 
+    struct task_spill spill;
     uint64_t remote; /* see proxy.h */
 };
 

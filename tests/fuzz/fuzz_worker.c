@@ -121,7 +121,7 @@ static void try_open(const uint8_t *edits, size_t size)
     edit(&pair.message, NULL, edits, size);
     struct cursor from = cursor_of(bytes_of(pair.message.data, pair.message.len));
     (void)cursor_i64(&from);
-    if (message_open_read(&from, &pair.settings, &task) == 0)
+    if (message_open_read(&from, &pair.settings, TASK_DISK_FREE, &task) == 0)
         task_destroy(task);
     pair_end(&pair);
 }

@@ -63,7 +63,8 @@ CONFINED = {
 }
 
 # Headers that only the files of their own folder, and tests, may include.
-PRIVATE = {f"processors/task/{name}.h" for name in ("task_internal", "step", "host_state", "migrate", "lookups")}
+PRIVATE = {f"processors/task/{name}.h" for name in (
+    "task_internal", "step", "host_state", "migrate", "lookups", "spill")}
 
 # Calls, why they are banned, and the folders in which they are. Plugins and tests are programs of their own.
 HOUSE = ("protocol", "storage", "processors", "broker", "tools")

@@ -103,6 +103,15 @@ void attempt_create_task(struct attempt *attempt, struct fed_task *fed, int32_t 
 {
     task_loop_init(&fed->loop, &attempt->processor->settings, index,
         (struct task_logger){ log_for_task, attempt });
+    const char *state_dir = attempt->processor->job->options->state_dir;
+    char *path = state_dir && index != TASK_GLOBAL
+                     ? mem_printf("%s/%s.tasks/%d", state_dir, attempt->processor->name, index)
+                     : NULL;
+    const struct task_disk disk = { .path = path,
+        .tasks = (uint32_t)attempt->processor->layout.tasks,
+        .seed = (uint64_t)job_now_ns() };
+    task_use_disk(fed->loop.task, &disk);
+    mem_free(path);
 }
 
 int attempt_run_task(struct attempt *attempt, struct task_loop *loop, enum task_job job)
@@ -112,6 +121,8 @@ int attempt_run_task(struct attempt *attempt, struct task_loop *loop, enum task_
         loop->request->now_ms = job_wall_ms();
     task_run(loop->task, job);
     task_loop_end_job(loop);
+    if (result->status == TASK_LOST)
+        return attempt_fail(attempt, -EAGAIN, "%s", result->reason);
     return result->status == TASK_FAILED ? attempt_fail(attempt, -EIO, "%s", result->reason) : 0;
 }
 

@@ -1,7 +1,9 @@
 /* Restores the stores of a task: from their snapshots, then from the cluster. See worker.h. */
 #include <errno.h>
 
+#include "processors/state/disk/disk_files.h"
 #include "protocol/base/mem.h"
+#include "protocol/base/numbers.h"
 #include "tools/cluster/worker.h"
 
 int restore_read(struct attempt *attempt, struct feed *feed,
@@ -63,7 +65,9 @@ static int64_t open_snapshot(struct restoring *restoring, const struct feed *fee
     struct attempt *attempt = restoring->attempt;
     const struct task_checkpoint_store *store =
         &attempt->own.loop.result->progress.stores[restoring->store];
-    const struct snapshot_range range = { store->changelog, store->log_start, feed->end_offset };
+    const struct snapshot_range range = { store->changelog,
+        int64_max(store->log_start, attempt->own.loop.result->restored_to[restoring->store]),
+        feed->end_offset };
     const char *state_dir = attempt->processor->job->options->state_dir;
     if (!state_dir || attempt->processor->settings.stores[restoring->store].global)
         return range.start;
@@ -107,7 +111,12 @@ int restore_stores(struct attempt *attempt)
 {
     struct worker *worker = attempt->worker;
     struct restoring restoring = { attempt };
+    const char *files = task_disk(attempt->own.loop.task)->path;
     int r = 0;
+    if (task_checkpoint_has_files(&attempt->own.loop.result->progress))
+        r = attempt_run_task(attempt, &attempt->own.loop, TASK_RESTORE); /* opens the files */
+    else if (files)
+        (void)!disk_files_remove(files); /* they only take space */
     for (; r == 0 && restoring.store < attempt->processor->settings.store_count; restoring.store++)
         r = restore_store(&restoring);
     if (r)

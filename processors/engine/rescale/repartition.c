@@ -210,6 +210,7 @@ static void write_checkpoint(
     struct task_checkpoint checkpoint = task < move->from ? all[task] : task_checkpoint_new();
     checkpoint.stores = mem_zalloc(store_count, sizeof(*checkpoint.stores));
     checkpoint.store_count = 0;
+    task_checkpoint_forget_files(&checkpoint);
     checkpoint.watermark = watermark;
     checkpoint.seq += !checkpoint.seq;
     for (size_t i = 0; i < store_count; i++) {

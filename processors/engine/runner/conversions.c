@@ -4,8 +4,8 @@
 #include "processors/engine/runner/runner.h"
 #include "protocol/base/mem.h"
 
-/* Turn compaction off for the changelogs of a checkpoint whose old rows are still needed. With
- * `clean`, also turn it on for the other changelogs. Returns whether any old rows are needed. */
+/* Turn compaction off for the changelogs of a checkpoint whose old rows or tombstones are still
+ * needed. With `clean`, also turn it on for the other changelogs. Returns whether any are needed. */
 static bool update_logs(const struct storage *storage, struct bytes from, int32_t index, bool clean)
 {
     struct task_checkpoint checkpoint;
@@ -16,9 +16,10 @@ static bool update_logs(const struct storage *storage, struct bytes from, int32_
         const struct task_checkpoint_store *store = &checkpoint.stores[i];
         const struct topic *topic = storage_topic_by_id(storage, &store->changelog);
         struct log *log = topic ? topic_log(topic, index) : NULL;
-        if (log && (clean || store->old_end >= 0))
-            log_set_cleanable(log, store->old_end < 0);
-        needed |= store->old_end >= 0;
+        bool keeps = store->old_end >= 0 || task_checkpoint_has_files(&checkpoint);
+        if (log && (clean || keeps))
+            log_set_cleanable(log, !keeps);
+        needed |= keeps;
     }
     task_checkpoint_done(&checkpoint);
     return needed;
@@ -45,12 +46,14 @@ void conversions_restore(struct storage *storage)
 
 void conversions_begin(struct runner *runner)
 {
-    runner->converts = task_is_converting(runner->loop.task);
+    runner->converts = task_is_converting(runner->loop.task) ||
+                       task_checkpoint_has_files(&runner->loop.result->progress);
 }
 
 void conversions_committing(struct runner *runner)
 {
     const struct out *checkpoint = &runner->loop.result->checkpoint;
+    runner->converts |= task_checkpoint_has_files(&runner->loop.result->progress);
     if (runner->converts)
         runner->converted = !update_logs(runner->owner->storage,
             bytes_of(checkpoint->data, checkpoint->len), runner->index, false);

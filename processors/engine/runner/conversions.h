@@ -3,6 +3,9 @@
  *
  * The new rows are written to the same changelog (task/migrate.h), often under the same keys. So
  * compaction must not clean this changelog before a checkpoint no longer needs the old rows.
+ *
+ * The same holds while a task has state on disk: a restart applies the end of the changelog to the
+ * files, and must find all its tombstones. The task itself keeps this changelog short.
  */
 #ifndef PROCESSORS_ENGINE_RUNNER_CONVERSIONS_H
 #define PROCESSORS_ENGINE_RUNNER_CONVERSIONS_H

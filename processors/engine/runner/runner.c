@@ -131,7 +131,13 @@ static void runner_step_done(struct runner *runner)
     if (runner->state != RUNNER_RUNNING)
         return; /* it has failed during the step */
     switch (task_loop_end_step(&runner->loop, runner_now_ns(runner))) {
-    case TASK_LOST: runner_lost(runner); return;
+    case TASK_LOST:
+        /* Without a worker process that ends, other tasks would go on using the global tables. */
+        if (runner->index == TASK_GLOBAL && result->files_failed)
+            runner_fail(runner, "%s; load it again", result->reason);
+        else
+            runner_lost(runner);
+        return;
     case TASK_FAILED:
         runner->failed_at = result->failed_at;
         runner_fail(runner, "%s", result->reason);

@@ -25,6 +25,7 @@ enum {
     RUNNER_FULL_MS = 1000,     /* delay before the next commit when the disk is full */
     /* Delete the start of a changelog when it has this many records that are no longer needed. */
     RUNNER_TRIM_RECORDS = 10000,
+    RUNNER_TRIM_BYTES = 16 << 20, /* or this many bytes */
 };
 
 struct runner_input {

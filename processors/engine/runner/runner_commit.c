@@ -26,6 +26,17 @@ static void runner_write_batch_done(struct write_batch *writes)
     runner_committed(runner);
 }
 
+/* Return whether the records of a log before an offset are many, or take much space on average. */
+static bool is_worth_trimming(const struct log *log, int64_t offset)
+{
+    int64_t count = offset - log->start_offset;
+    return count >= RUNNER_TRIM_RECORDS ||
+           (count > 0 && offset <= log->end_offset &&
+               log->size_bytes / (uint64_t)(log->end_offset - log->start_offset) *
+                       (uint64_t)count >=
+                   RUNNER_TRIM_BYTES);
+}
+
 /* Delete the start of each changelog that is no longer needed to restore the state. */
 static void runner_trim_changelogs(struct runner *runner)
 {
@@ -34,7 +45,7 @@ static void runner_trim_changelogs(struct runner *runner)
         const struct topic *topic = storage_topic(runner->owner->storage,
             bytes_text(runner->processor->targets[task_target_changelog(runner->loop.task, i)]));
         struct log *log = topic ? topic_log(topic, runner->index) : NULL;
-        if (!log || store->log_start - log->start_offset < RUNNER_TRIM_RECORDS ||
+        if (!log || !is_worth_trimming(log, store->log_start) ||
             store->log_start > log->high_watermark)
             continue;
         int error = write_batch_raise_start(&runner->writes, log, store->log_start);

@@ -6,6 +6,7 @@
 #include "processors/engine/rescale/rescale.h"
 #include "processors/engine/runner/conversions.h"
 #include "processors/engine/runner/runner.h"
+#include "processors/engine/state_files.h"
 #include "protocol/base/mem.h"
 
 /* Return the start and stop positions in a partition. Both are limited to the end of the log, which
@@ -135,6 +136,7 @@ void runner_open_task(struct runner *runner)
     runner_find_changelogs(runner, &checkpoint);
     if (runner->state == RUNNER_STARTING && task_apply_checkpoint(runner->loop.task, &checkpoint))
         runner_fail(runner, "%s", runner->loop.result->reason);
+    state_files_assign(runner->processor, runner->loop.task);
     conversions_begin(runner);
     runner->committed_counters = runner->loop.result->progress.counters;
     runner->committed_watermark = runner->loop.result->progress.watermark;
@@ -156,5 +158,6 @@ void runner_close_task(struct runner *runner)
     runner->metric_count = 0; /* the task owns the names */
     runner->restoring = 0;
     runner->restore_log = NULL;
+    runner->restore_next = runner->restore_end = 0;
     task_loop_done(&runner->loop);
 }

@@ -10,6 +10,7 @@
 
 #include "processors/engine/runner/globals.h"
 #include "processors/engine/runner/runner.h"
+#include "protocol/base/numbers.h"
 
 static struct processor_worker *worker_of(const struct runner *runner)
 {
@@ -135,7 +136,8 @@ static bool find_next_store(struct runner *runner)
             runner_fail(runner, "its changelog '%s' was deleted", name);
             return false;
         }
-        int64_t from = task_result(task)->progress.stores[runner->restoring].log_start;
+        int64_t from = int64_max(task_result(task)->progress.stores[runner->restoring].log_start,
+            task_result(task)->restored_to[runner->restoring]);
         runner->restore_next =
             from > runner->restore_log->start_offset ? from : runner->restore_log->start_offset;
         runner->restore_end = runner->restore_log->end_offset;
@@ -169,7 +171,8 @@ static void continue_restore(struct runner *runner)
 
 void runner_restore_job_done(struct runner *runner)
 {
-    worker_of(runner)->restorer = NULL;
+    if (worker_of(runner)->restorer == runner)
+        worker_of(runner)->restorer = NULL;
     if (runner->state == RUNNER_RESTORING) { /* it may have failed during the job */
         if (runner->loop.result->status == TASK_LOST)
             runner_lost(runner);
@@ -197,7 +200,10 @@ void runner_start_restore(struct runner *runner)
     }
     list_append(runner->restore_hurries ? &worker->restoring_first : &worker->restoring,
         &runner->restore_link);
-    continue_restore(runner);
+    if (task_checkpoint_has_files(&runner->loop.result->progress))
+        runner_submit(runner, TASK_RESTORE); /* opens the files */
+    else
+        continue_restore(runner);
     runner_restore_others(runner);
 }
 

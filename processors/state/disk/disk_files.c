@@ -4,6 +4,8 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <time.h>
@@ -33,6 +35,23 @@ int disk_files_create(const char *path)
     int r = disk_files_create(parent);
     mem_free(parent);
     return r || mkdir(path, 0700) == 0 || errno == EEXIST ? r : -errno;
+}
+
+int disk_files_create_temporary(char **ret)
+{
+    const char *parent = secure_getenv("TMPDIR");
+    char *path = mem_printf("%s/millrace-state-XXXXXX", parent && *parent ? parent : P_tmpdir);
+    int r = mkdtemp(path) ? 0 : -errno;
+    if (r)
+        mem_free(path);
+    else
+        *ret = path;
+    return r;
+}
+
+int disk_files_move(const char *from, const char *to)
+{
+    return rename(from, to) < 0 ? -errno : 0;
 }
 
 static int remove_at(int parent, const char *name, int depth)

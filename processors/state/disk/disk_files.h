@@ -8,6 +8,9 @@
 
 /* Create a directory and its missing parents, for this user only. It may exist. */
 int disk_files_create(const char *path) MUST_CHECK;
+/* Create a new directory in $TMPDIR or /tmp. The caller frees *ret. */
+int disk_files_create_temporary(char **ret) MUST_CHECK;
+int disk_files_move(const char *from, const char *to) MUST_CHECK;
 /* Delete a directory with all that is in it, without following links. It need not exist. */
 int disk_files_remove(const char *path) MUST_CHECK;
 bool disk_files_exist(const char *path);

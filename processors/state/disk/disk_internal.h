@@ -35,6 +35,8 @@ struct disk_state {
     char error_text[DISK_ERROR_SIZE];
 };
 
+/* Store the first failure, and delete the files unless the disk is only full. */
+void disk_state_fail(struct disk_state *state, int error, const char *text);
 /* Store and free an error message of RocksDB, which may be NULL. Returns whether the state is still
  * without an error. */
 bool disk_state_check(struct disk_state *state, char *message);

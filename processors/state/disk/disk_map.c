@@ -2,7 +2,6 @@
 #include "processors/state/disk/disk_internal.h"
 
 #include <errno.h>
-#include <stdio.h>
 
 #include "protocol/base/cursor_sized.h"
 #include "protocol/base/mem.h"
@@ -214,11 +213,7 @@ void disk_map_set_meta(struct disk_map *map, struct bytes meta)
 
 void disk_map_fail(struct disk_map *map)
 {
-    struct disk_state *state = map->state;
-    if (state->error)
-        return;
-    state->error = -EBADMSG;
-    (void)snprintf(state->error_text, sizeof(state->error_text), "a row is missing or malformed");
+    disk_state_fail(map->state, -EBADMSG, "a row is missing or malformed");
 }
 
 bool disk_map_has_failed(const struct disk_map *map)

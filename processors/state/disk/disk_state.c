@@ -17,8 +17,9 @@
 #include "protocol/base/scope.h"
 #include "protocol/text/c_locale.h"
 
-/* Each table file of level 0 makes reads slower. A commit waits for compaction at this number. */
-enum { LEVEL_0_FILES_MAX = 16 };
+/* Each table file of level 0 makes reads slower. At this number a commit waits for compaction, but
+ * not so long that its worker would seem to hang. */
+enum { LEVEL_0_FILES_MAX = 16, COMPACTION_PAUSES = 2000 };
 
 /* Universal compaction writes least. Filters and indexes are split into blocks that live in the
  * cache, so memory does not grow with the state. disk_files_check knows the format_version and the
@@ -35,17 +36,28 @@ enum { LEVEL_0_FILES_MAX = 16 };
     "index_type=kTwoLevelIndexSearch;cache_index_and_filter_blocks=true;"                          \
     "block_cache={capacity=%zu;num_shard_bits=0;high_pri_pool_ratio=0.9}}"
 
+/* The files are deleted at once: code that misses rows may crash before the task notices the
+ * failure, and the next task must not meet the same damage. */
+void disk_state_fail(struct disk_state *state, int error, const char *text)
+{
+    if (state->error)
+        return;
+    state->error = error;
+    (void)snprintf(state->error_text, sizeof(state->error_text), "%s", text);
+    if (error != -ENOSPC)
+        (void)!disk_files_remove(state->path);
+}
+
 bool disk_state_check(struct disk_state *state, char *message)
 {
-    if (message && !state->error) {
-        state->error = strstr(message, "No space left") || strstr(message, "quota") ? -ENOSPC
-                       : strstr(message, "Corruption")                              ? -EBADMSG
-                                                                                    : -EIO;
-        (void)snprintf(state->error_text, sizeof(state->error_text), "%s", message);
-    }
-    if (message)
-        state->library.rocksdb_free(message);
-    return !state->error;
+    if (!message)
+        return !state->error;
+    int error = strstr(message, "Corruption") ? -EBADMSG : -EIO;
+    if (strstr(message, "No space left") || strstr(message, "quota exceeded"))
+        error = -ENOSPC;
+    disk_state_fail(state, error, message);
+    state->library.rocksdb_free(message);
+    return false;
 }
 
 /* ---- opening and closing --------------------------------------------------------------------- */
@@ -113,11 +125,19 @@ struct disk_state *disk_state_open(const char *path, size_t memory)
     state->error = scope_hold(state, close_database);
     if (!state->error)
         state->error = open_directory(state);
-    if (!state->error)
-        open_database(state, memory);
-    else
+    /* This mark stays if RocksDB crashes on the files. */
+    char *mark = mem_printf("%s/opening", path);
+    if (!state->error && disk_files_exist(mark))
+        state->error = -EBADMSG;
+    if (state->error) {
         (void)snprintf(state->error_text, sizeof(state->error_text), "%s: %s", path,
             state->error == -EBADMSG ? "a file is damaged" : c_strerror(-state->error));
+    } else {
+        (void)!disk_files_create(mark);
+        open_database(state, memory);
+        (void)!disk_files_remove(mark);
+    }
+    mem_free(mark);
     return state;
 }
 
@@ -209,7 +229,7 @@ int disk_state_commit(struct disk_state *state, struct bytes label)
     CHECK(list_empty(&state->cursors));
     label = bytes_or_empty(label);
     write_buffer_add(&state->writes, DISK_PREFIX_OWN, bytes_of("", 0), label);
-    while (!state->error && compaction_is_behind(state))
+    for (int i = 0; i < COMPACTION_PAUSES && !state->error && compaction_is_behind(state); i++)
         disk_files_pause();
     char *path = mem_printf("%s/next", state->path);
     /* After a crash it can be a second name of a file in use, which must not be overwritten. */
@@ -219,10 +239,11 @@ int disk_state_commit(struct disk_state *state, struct bytes label)
     if (written) {
         ingest(state, path);
         measure(state);
-    } else if (!state->error) {
-        state->error = -EIO;
-        (void)snprintf(state->error_text, sizeof(state->error_text), "can't delete %s", path);
+    } else {
+        disk_state_fail(state, -EIO, "a file can't be deleted");
     }
+    if (state->error == -ENOSPC)
+        (void)!disk_files_remove(path);
     mem_free(path);
     state->label.len = 0;
     memmove(out_add(&state->label, label.len), label.data, label.len);

@@ -29,7 +29,7 @@ int disk_state_commit(struct disk_state *state, struct bytes label) MUST_CHECK;
 struct bytes disk_state_label(const struct disk_state *state);
 
 /* Return the first failure, or 0: -EBADMSG for damage, -ENOSPC for a full disk, -ENOPKG if the
- * library is missing, or another -errno. */
+ * library is missing, or another -errno. Files that fail are deleted, unless the disk is full. */
 int disk_state_error(const struct disk_state *state);
 /* Describe that failure. */
 const char *disk_state_error_text(const struct disk_state *state);

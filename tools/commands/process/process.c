@@ -309,7 +309,7 @@ const struct command process_commands[] = {
             "      memory of each worker process (half of the machine's)\n"
             "  workers\n"
             "      how many tasks run at the same time, 1 to 64 (1; until the end: all cores)\n"
-            "  state.bytes.max\n"
+            "  state.bytes.max, state.disk.max\n"
             "      memory for the state of one task (256m)\n"
             "  compression\n"
             "      codec of the output records (none)\n"

@@ -66,7 +66,7 @@ static inline void pair_begin(struct pair *pair)
     message_open_write(task, &pair->message);
     struct cursor from = cursor_of(bytes_of(pair->message.data, pair->message.len));
     CHECK(cursor_i64(&from) == 3);
-    CHECK(message_open_read(&from, &pair->settings, &pair->worker) == 0);
+    CHECK(message_open_read(&from, &pair->settings, TASK_DISK_FREE, &pair->worker) == 0);
 }
 
 static inline void pair_end(struct pair *pair)

@@ -133,16 +133,18 @@ TEST(worker_protocol, refuses_a_task_that_does_not_fit)
     struct bytes fields = bytes_of(pair.message.data + 8, pair.message.len - 8);
     for (size_t len = 0; len < fields.len; len++) {
         struct cursor cut = cursor_of(bytes_of(fields.data, len));
-        cr_assert_eq(message_open_read(&cut, &pair.settings, &task), -EBADMSG);
+        cr_assert_eq(message_open_read(&cut, &pair.settings, TASK_DISK_FREE, &task), -EBADMSG);
     }
     struct task_settings other;
     char error[512];
     cr_assert_eq(settings_init(&other, &second, NULL, 0, error, sizeof(error)), 0);
     struct cursor whole = cursor_of(fields);
-    cr_assert_eq(message_open_read(&whole, &other, &task), -EBADMSG, "it has other stores");
+    cr_assert_eq(
+        message_open_read(&whole, &other, TASK_DISK_FREE, &task), -EBADMSG, "it has other stores");
     pair.message.data[16]++; /* the declared input of the first partition */
     whole = cursor_of(fields);
-    cr_assert_eq(message_open_read(&whole, &pair.settings, &task), -EBADMSG, "no such input");
+    cr_assert_eq(message_open_read(&whole, &pair.settings, TASK_DISK_FREE, &task), -EBADMSG,
+        "no such input");
     settings_done(&other);
     pair_end(&pair);
 }
@@ -161,7 +163,7 @@ TEST(worker_protocol, passes_on_that_early_results_are_pending)
     pair.message.len = 0;
     message_open_write(pair.broker, &pair.message);
     struct cursor from = cursor_of(bytes_of(pair.message.data + 8, pair.message.len - 8));
-    cr_assert_eq(message_open_read(&from, &pair.settings, &task), 0);
+    cr_assert_eq(message_open_read(&from, &pair.settings, TASK_DISK_FREE, &task), 0);
     cr_assert(task->stores[WORDS].unreported && !task->stores[ALL].unreported);
     cr_assert(!pair.broker->stores[SUMS].unreported, "it has no windows");
     task_destroy(task);

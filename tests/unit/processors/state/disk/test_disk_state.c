@@ -226,12 +226,14 @@ Test(disk_state, damage_never_yields_a_wrong_value)
         model_flush(&model, &random);
         damage(model.disk.path, &random);
         cr_assert(model_agrees(&model), "seed %d, while open", seed);
+        bool failed = disk_state_error(model.disk.state);
+        cr_assert_eq(disk_files_exist(model.disk.path), !failed);
         disk_state_close(model.disk.state);
         model.disk.state = disk_state_open(model.disk.path, 1 << 20);
         if (!disk_state_label(model.disk.state).data) /* it is as it was before the commit */
             memset(model.values, 0, sizeof(model.values));
         cr_assert(model_agrees(&model), "seed %d", seed);
-        failures += disk_state_error(model.disk.state) != 0;
+        failures += failed || disk_state_error(model.disk.state);
         disk_test_end(&model.disk);
     }
     cr_assert_gt(failures, seeds / 2);
