@@ -75,6 +75,7 @@ client_tests = {
   'processors/sql_tpch': 900,
   'processors/sql_views': 300,
   'processors/sql_workers': 300,
+  'processors/state_on_disk': 300,
   'security/access': 300,
   'security/delegation_tokens': 300,
   'security/hidden_secrets': 300,

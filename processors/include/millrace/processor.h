@@ -154,8 +154,9 @@ enum { MR_OK = 0, MR_DROP = 1, MR_DEAD = 2, MR_AGAIN = 3, MR_RETRY = -1, MR_FATA
  *   MR_EINVAL  The call is wrong: the output, partition or store does not exist, a key is null or
  *              too long, the store has another kind, or the call is not allowed in this callback.
  *   MR_ELIMIT  A limit is exceeded: the record is larger than the output topic accepts
- *              (max.message.bytes), the state is larger than `state.bytes.max`, or the effects of
- *              one record take more than 256 MiB (`again` in mr_host avoids this).
+ *              (max.message.bytes), the state is larger than `state.bytes.max` and can't move to
+ *              disk, or the effects of one record take more than 256 MiB (`again` in mr_host avoids
+ *              this).
  *   MR_ERANGE  A 64-bit counter would overflow.
  *   MR_ELATE   Not an error, and not sticky: the record was too late for every window. win_add and
  *              win_merge changed nothing, and raised the processor's `late` counter.
@@ -552,8 +553,8 @@ enum {
     MR_STORE_WINDOW_MIN = 6,   /* [0.2] (key, window) -> smallest number: win_add */
     MR_STORE_WINDOW_MAX = 7,   /* [0.2] (key, window) -> greatest number: win_add */
 };
-/* A store keeps state. Each task has its own copy, in memory. The compacted topic
- * `<processor>-<store>-changelog` makes it durable. The callback `window` reads window stores. */
+/* A store keeps state. Each task has its own copy, in memory and, if it is large, on disk. The
+ * compacted topic `<processor>-<store>-changelog` makes it durable. The callback `window` reads window stores. */
 typedef struct {
     uint32_t size;
     uint16_t kind;

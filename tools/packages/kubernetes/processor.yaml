@@ -103,7 +103,7 @@ spec:
             httpGet: {path: /metrics, port: metrics}
             timeoutSeconds: 5
             failureThreshold: 6
-          # The state of a task is in memory, up to state.bytes.max (256 MiB). One pod may get all tasks.
+          # Large state moves to the volume `state` (see state.bytes.max). One pod may get all tasks.
           resources:
             requests: {cpu: 250m, memory: 512Mi}
             limits: {memory: 2Gi}
