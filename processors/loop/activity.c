@@ -30,9 +30,15 @@ static int64_t wall_wait_until(int64_t now_ns, int64_t wait_ms)
 
 /* ---- silence --------------------------------------------------------------------------------- */
 
+/* Return whether all records of an input are processed, and none are known to follow. */
+static bool is_drained(const struct task_loop_input *input)
+{
+    return input->consumed && !input->pending;
+}
+
 static bool is_caught_up(const struct task_loop_input *input)
 {
-    return input->consumed && (!input->writers || writers_are_idle(input->writers));
+    return is_drained(input) && (!input->writers || writers_are_idle(input->writers));
 }
 
 int64_t activity_silence_ns(const struct task_loop *loop)
@@ -95,7 +101,7 @@ static int64_t update_writers(struct task_loop *loop, struct writers_moment mome
         int64_t before = given->time;
         if (!input->writers)
             continue;
-        moment.caught_up = bounded || input->consumed;
+        moment.caught_up = bounded || is_drained(input);
         next_ns = int64_min(
             next_ns, writers_update(input->writers, &moment, &given->time, &given->active));
         if (given->time != before && due != INT64_MAX && given->time >= due)
@@ -140,7 +146,7 @@ static int64_t update_active(struct task_loop *loop, int64_t now, bool silence)
         bool active = true;
         if (input->writers)
             continue;
-        if (input->consumed) {
+        if (is_drained(input)) {
             int64_t until = active_until(input, task_input_clock(loop->task, i), &moment);
             active = !silence && until > now;
             if (active)

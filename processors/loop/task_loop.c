@@ -75,6 +75,7 @@ bool task_loop_update_input(struct task_loop *loop, size_t input, struct input_r
     loop->step_needed |= given->stored && !reading.stored; /* the task may have waited for more */
     given->stored = reading.stored;
     loop->inputs[input].consumed = empty && !reading.stored;
+    loop->inputs[input].pending = reading.pending;
     return given->skip_to > position;
 }
 

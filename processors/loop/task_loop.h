@@ -40,6 +40,7 @@ struct task_loop_input {
     struct writers *writers; /* of an internal topic; otherwise NULL */
     bool consumed;           /* all records are processed */
     bool ended;              /* no further record will be read; set by the owner */
+    bool pending;            /* see input_reading */
     bool advanced;           /* records were processed since behind_since_ns was updated */
     int64_t behind_since_ns; /* since when it has held the watermark back; -1: it does not */
 };
@@ -81,6 +82,9 @@ struct input_reading {
     int64_t next_offset; /* the offset after the last read */
     bool queued;         /* some chunks are read but not yet added to the task */
     bool stored;         /* the partition has records from next_offset on */
+    /* It has records that can't be read yet, as behind an open transaction. So it is not silent,
+     * but the records of other partitions don't wait for it. */
+    bool pending;
 };
 /* Update what the task knows about an input. If reads have passed offsets without yielding a chunk,
  * the next step skips these offsets. Returns whether there are such offsets. They alone do not set

@@ -178,12 +178,12 @@ static rd_kafka_resp_err_t read_queue(
         }
     }
     *ret = finish_chunk(feeds, error);
-    /* librdkafka reports the end only after a further fetch, but it knows the high watermark. */
-    if (feed->next_offset != before &&
-        !rd_kafka_get_watermark_offsets(feeds->rk, feed->topic, feed->partition, &low, &high) &&
+    /* librdkafka reports the end only after a further fetch, but it knows the high watermark. That
+     * also rises without a message, if a transaction is open. */
+    if (!rd_kafka_get_watermark_offsets(feeds->rk, feed->topic, feed->partition, &low, &high) &&
         high >= 0) {
         feed->end_offset = high;
-        feed->at_end |= feed->next_offset >= high;
+        feed->at_end |= feed->next_offset != before && feed->next_offset >= high;
     }
     return error;
 }

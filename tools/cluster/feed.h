@@ -43,7 +43,7 @@ struct feed {
     rd_kafka_topic_t *handle;
     rd_kafka_queue_t *queue;
     int64_t next_offset; /* the next offset to read */
-    int64_t end_offset;  /* the end of the partition, as far as it is known */
+    int64_t end_offset;  /* the high watermark, as far as it is known */
     bool at_end;         /* the cluster had no more committed records at the last fetch */
     size_t taken_bytes, taken_records; /* taken from `queue`; the owner may reset the counts */
     int64_t warn_ns;                   /* used only by the owner of the feed */

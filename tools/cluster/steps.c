@@ -34,7 +34,8 @@ static int fill_input(struct attempt *attempt, struct fed_task *fed, size_t inde
         task_loop_add_chunk(loop, index, chunk);
     }
     struct input_reading reading = { feed->next_offset,
-        .stored = !feed->at_end || attempt->unreachable };
+        .stored = !feed->at_end || attempt->unreachable,
+        .pending = feed->end_offset > feed->next_offset };
     if (task_loop_update_input(loop, index, reading))
         loop->step_needed = true; /* so that the group has no lag after a marker */
     task_loop_await_writers(loop, index);
@@ -57,26 +58,56 @@ static int start_feeds(struct attempt *attempt, struct fed_task *fed)
     return r;
 }
 
-/* After a connection has failed, find out whether the cluster answers. While it does not, the
- * inputs count as having unread records. Otherwise they would look idle, and windows would
- * close. */
-static void check_cluster(struct attempt *attempt)
+/* Ask the leaders for the ends of the inputs. Returns whether all of them answer. */
+static bool ask_leaders(struct attempt *attempt)
+{
+    size_t count = attempt->own.loop.request->input_count;
+    rd_kafka_topic_partition_list_t *ends = rd_kafka_topic_partition_list_new((int)count);
+    for (size_t i = 0; i < count; i++) {
+        const struct feed *feed = &attempt->own.feeds[i];
+        if (!rd_kafka_topic_partition_list_find(ends, feed->topic, feed->partition))
+            rd_kafka_topic_partition_list_add(ends, feed->topic, feed->partition)->offset =
+                RD_KAFKA_OFFSET_END;
+    }
+    /* The request can be queued behind a fetch that waits for records. */
+    int timeout_ms = attempt->feeds.fetcher.settings.wait_ms + WORKER_CALL_MS;
+    bool answered = !count || !rd_kafka_offsets_for_times(attempt->consumer.rk, ends, timeout_ms);
+    for (size_t i = 0; i < count && answered; i++) {
+        struct feed *feed = &attempt->own.feeds[i];
+        const rd_kafka_topic_partition_t *end =
+            rd_kafka_topic_partition_list_find(ends, feed->topic, feed->partition);
+        answered = !end->err && end->offset >= 0;
+        feed->at_end &= !answered || end->offset <= feed->next_offset;
+    }
+    rd_kafka_topic_partition_list_destroy(ends);
+    return answered;
+}
+
+/* Return whether librdkafka reads an input, and has reported its end. */
+static bool has_quiet_queue(const struct fed_task *fed)
+{
+    bool quiet = false;
+    for (size_t i = 0; i < fed->loop.request->input_count; i++)
+        quiet |= !fed->feeds[i].fetching && fed->feeds[i].at_end;
+    return quiet;
+}
+
+/* Find out whether the cluster answers. While it does not, the inputs count as having unread
+ * records. Otherwise they would look idle, and windows would close. Ask after a connection has
+ * failed. librdkafka does not report a leader that hangs or is missing, so if it reads, also ask
+ * before idleness advances the time. */
+static void check_cluster(struct attempt *attempt, int64_t now)
 {
     struct session *session = &attempt->consumer;
     (void)rd_kafka_poll(session->rk, 0);
     if (attempt->producer.rk)
         (void)rd_kafka_poll(attempt->producer.rk, 0);
-    if (!*session->connection_error && !attempt->unreachable)
+    bool in_doubt = now >= attempt->check_ns && has_quiet_queue(&attempt->own);
+    if (!*session->connection_error && !attempt->unreachable && !in_doubt)
         return;
     *session->connection_error = '\0';
-    attempt->unreachable = false;
-    for (size_t i = 0; i < attempt->own.loop.request->input_count && !attempt->unreachable; i++) {
-        struct feed *feed = &attempt->own.feeds[i];
-        int64_t low, high;
-        attempt->unreachable = rd_kafka_query_watermark_offsets(
-            session->rk, feed->topic, feed->partition, &low, &high, WORKER_CALL_MS);
-        feed->at_end &= attempt->unreachable || high <= feed->next_offset;
-    }
+    attempt->unreachable = !ask_leaders(attempt);
+    attempt->check_ns = INT64_MAX;
 }
 
 /* ---- steps ----------------------------------------------------------------------------------- */
@@ -88,12 +119,17 @@ static int64_t update_time(struct attempt *attempt, int64_t now)
     struct task_loop *loop = &attempt->own.loop;
     int64_t wall_ms = job_wall_ms();
     int64_t known_ns = int64_min(now, fetcher_known_until(&attempt->feeds.fetcher));
+    if (known_ns >= attempt->check_ns && has_quiet_queue(&attempt->own))
+        known_ns = attempt->check_ns - 1; /* check_cluster comes first */
     if (known_ns > attempt->activity_ns)
         attempt->activity_ns = known_ns;
     int64_t lag_ns = now - attempt->activity_ns;
     int64_t timer_ns = activity_wall_timer(loop, now, wall_ms);
     int64_t next_ns =
         activity_update(loop, attempt->activity_ns, wall_ms - lag_ns / CLOCK_NS_PER_MS);
+    int64_t silence_ns = activity_silence_ns(loop); /* it makes a writer idle */
+    bool announces = activity_has_readers(&attempt->processor->settings) && silence_ns > attempt->activity_ns;
+    attempt->check_ns = announces ? int64_min(next_ns, silence_ns) : next_ns;
     return lag_ns ? timer_ns : int64_min(timer_ns, next_ns);
 }
 
@@ -198,7 +234,7 @@ static int64_t commit_time(const struct attempt *attempt, bool works)
 static int take_turn(struct attempt *attempt, int64_t *ret_wait_ns)
 {
     bool ready;
-    check_cluster(attempt);
+    check_cluster(attempt, job_now_ns());
     (void)fetcher_receive(&attempt->feeds.fetcher, -1, 0);
     int r = update_globals(attempt, &ready);
     *ret_wait_ns = attempt->globals.loop.step_needed ? 0 : INT64_MAX;

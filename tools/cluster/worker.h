@@ -119,6 +119,7 @@ struct attempt {
     rd_kafka_resp_err_t delivery_error; /* the first permanent error */
     const char *delivery_topic;
     struct writer_statement stated; /* the last watermark message; task_count 0: none yet */
+    int64_t check_ns;               /* when idleness may next advance the time: see check_cluster */
     bool unreachable;               /* the cluster has not answered the last check */
 };
 

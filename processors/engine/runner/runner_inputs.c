@@ -158,6 +158,8 @@ static void runner_update_input(struct runner *runner, size_t index)
     int64_t end = runner_input_end(input);
     struct input_reading reading = { input->next_offset, input->chunk_count > 0,
         input->next_offset < end };
+    /* The writers of an internal topic say themselves whether they are idle. */
+    reading.pending = !input->writers && end < input->stop_at && end < input->log->end_offset;
     if (position < input->stop_at)
         runner_skip_deleted(runner, index, position);
     else
