@@ -148,18 +148,30 @@ static int32_t partitions_of(const struct sql_statement *statement)
     return (int32_t)partitions.i;
 }
 
+/* Return the retention of a query's topic. The rows of open windows have the time of their start,
+ * so a retention that is shorter than the window must count from its end. */
+static int64_t outlast_window(const struct sql_statement *statement, int64_t ms)
+{
+    const struct sql_from *from = statement->query ? statement->query->from : NULL;
+    while (from && from->window.kind == WINDOW_NONE && from->query)
+        from = from->query->from;
+    bool early =
+        from && from->window.kind != WINDOW_SESSION && statement->query->emit != EMIT_FINAL;
+    return early && ms >= 0 && ms <= from->window.size_ms ? ms + from->window.size_ms : ms;
+}
+
 /* Return the property `retention` of a statement in ms, or else the RETENTION of its WINDOW clause;
  * -1 if it has neither. */
 static int64_t retention_of(const struct sql_statement *statement)
 {
     int64_t ms;
     if (sql_interval_text(sql_property(statement, "retention"), &ms))
-        return ms;
+        return outlast_window(statement, ms);
     const struct sql_from *from = statement->query ? statement->query->from : NULL;
     while (from && !from->window.retention_ms && from->query)
         from = from->query->from;
     return from && from->window.retention_ms > 0 && !statement->dialect_7
-               ? from->window.retention_ms
+               ? outlast_window(statement, from->window.retention_ms)
                : -1;
 }
 

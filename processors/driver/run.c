@@ -290,7 +290,7 @@ static void follow_newest_inputs(struct task_loop *loop)
 static int end_input(struct driver *driver, struct run_processor *processor, struct task_loop *loop)
 {
     int r;
-    if (driver->config.live)
+    if (driver->config.live && !processor->settings->idle_hold_ms)
         follow_newest_inputs(loop);
     loop->request->finish = !driver->config.live;
     do {

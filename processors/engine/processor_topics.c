@@ -214,6 +214,7 @@ enum topic_kind {
     TOPIC_COMPACTED,
     TOPIC_CHANGELOG, /* trimmed records are deleted only with their segment, so that is small */
     TOPIC_INTERNAL,  /* keeps each record until the readers have processed it */
+    TOPIC_DEAD_LETTERS,
 };
 
 /* Create the topic if it is missing. */
@@ -225,24 +226,29 @@ static int add_topic(const struct processor *processor, struct write_batch *writ
         return 0;
     char policy[] = "cleanup.policy", compact[] = "compact", delete[] = "delete";
     char time[] = "retention.ms", size[] = "retention.bytes", never[] = "-1";
-    const struct topic_config_entry compacted[] = { { policy, compact } };
+    /* A row or a dead letter can have the time of an open window's end. A mirror copies this
+     * setting, and so can copy them. */
+    char future[] = "message.timestamp.after.max.ms", any[] = "9223372036854775807";
     char segment[] = "segment.bytes", segment_size[] = TARGETS_INTERNAL_SEGMENT_BYTES;
     char delay[] = "file.delete.delay.ms", none[] = "0";
     const struct topic_config_entry internal[] = { { policy, delete }, { time, never },
-        { size, never }, { segment, segment_size }, { delay, none } };
+        { size, never }, { segment, segment_size }, { delay, none }, { future, any } };
     char small[] = TARGETS_CHANGELOG_SEGMENT_BYTES;
-    const struct topic_config_entry changelog[] = { { policy, compact }, { segment, small },
-        { delay, none } };
-    size_t count = kind == TOPIC_INTERNAL    ? ARRAY_COUNT(internal)
-                   : kind == TOPIC_CHANGELOG ? ARRAY_COUNT(changelog)
-                   : kind == TOPIC_COMPACTED ? ARRAY_COUNT(compacted)
-                                             : 0;
+    const struct topic_config_entry changelog[] = { { policy, compact }, { future, any },
+        { segment, small }, { delay, none } };
+    const struct {
+        const struct topic_config_entry *entries;
+        size_t count;
+    } configs[] = {
+        [TOPIC_PLAIN] = { changelog, 0 },
+        [TOPIC_COMPACTED] = { changelog, 1 },
+        [TOPIC_INTERNAL] = { internal, ARRAY_COUNT(internal) },
+        [TOPIC_CHANGELOG] = { changelog, ARRAY_COUNT(changelog) },
+        [TOPIC_DEAD_LETTERS] = { &changelog[1], 1 },
+    };
     struct uuid id = uuid_random(owner->platform->random);
     int r = write_batch_create_topic(writes, owner->storage, bytes_text(name), &id, partitions,
-        kind == TOPIC_INTERNAL    ? internal
-        : kind == TOPIC_CHANGELOG ? changelog
-                                  : compacted,
-        count);
+        configs[kind].entries, configs[kind].count);
     return r == -EEXIST ? 0 : r; /* the write batch already creates the topic */
 }
 
@@ -292,6 +298,6 @@ int processor_add_topics(struct processor *processor, struct write_batch *writes
         r = add_changelog(processor, writes, processor->targets[settings->output_count + i]);
     if (r == 0)
         r = add_topic(processor, writes, processor->targets[processor->target_count - 1],
-            default_partitions, TOPIC_PLAIN);
+            default_partitions, TOPIC_DEAD_LETTERS);
     return check_added(processor, r);
 }

@@ -3,7 +3,7 @@
  *
  *     module:    name, version, license | u16 major, minor, needs_minor | processors
  *     processor: u32 flags | name, version, help | u8 callbacks that it has (see has_callbacks)
- *              | inputs | outputs | stores | windows | configuration keys
+ *              | i64 timer grace | inputs | outputs | stores | windows | configuration keys
  *
  * Reserved members are not sent: module_check has found them to be zero.
  */
@@ -99,6 +99,7 @@ static void write_processor(struct out *out, const void *declaration)
     out_sized_text(out, processor->version);
     out_sized_text(out, processor->help);
     out_u8(out, has_callbacks(processor));
+    out_u64(out, processor->timer_grace_ms);
     write_list(out, (const void *const *)processor->inputs, write_input);
     write_list(out, (const void *const *)processor->outputs, write_output);
     write_list(out, (const void *const *)processor->stores, write_store);
@@ -250,6 +251,7 @@ static const void *read_processor(struct source *from)
     processor.timer = has & HAS_TIMER ? timer_elsewhere : NULL;
     processor.end = has & HAS_END ? end_elsewhere : NULL;
     processor.migrate = has & HAS_MIGRATE ? migrate_elsewhere : NULL;
+    processor.timer_grace_ms = cursor_i64(&from->fields);
     processor.inputs = read_list(from, read_input);
     processor.outputs = read_list(from, read_output);
     processor.stores = read_list(from, read_store);

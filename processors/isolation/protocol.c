@@ -194,6 +194,7 @@ void message_run_write(
     }
     out_u64(out, request->now_ms);
     out_u64(out, request->advance_to);
+    out_u64(out, request->held_to);
     out_u8(out, request->finish);
     out_u64(out, request->write_batch_bytes);
     out_u64(out, request->write_batch_bytes_max);
@@ -253,6 +254,7 @@ int message_run_read(
     }
     request->now_ms = cursor_i64(from);
     request->advance_to = cursor_i64(from);
+    request->held_to = cursor_i64(from);
     request->finish = cursor_u8(from);
     request->write_batch_bytes = (size_t)cursor_i64(from);
     request->write_batch_bytes_max = (size_t)cursor_i64(from);

@@ -59,8 +59,11 @@ static bool update_silence(struct task_loop *loop, int64_t now)
     bool quiet = true, silence = now >= activity_silence_ns(loop);
     for (size_t i = 0; i < count; i++)
         quiet &= is_caught_up(&loop->inputs[i]);
-    for (size_t i = 0; silence && !quiet && i < count; i++)
+    for (size_t i = 0; silence && !quiet && i < count; i++) {
         loop->inputs[i].behind_since_ns = -1;
+        if (loop->inputs[i].writers)
+            writers_wait_again(loop->inputs[i].writers);
+    }
     if (!quiet)
         loop->quiet_since_ns = -1;
     else if (loop->quiet_since_ns < 0)
@@ -129,17 +132,23 @@ static int64_t active_until(struct task_loop_input *input, struct partition_cloc
     return input->behind_since_ns + moment->idle_ns;
 }
 
+/* Return the greatest confirmed time of all inputs and of their writers, or TASK_NO_TIME. */
+static int64_t leading_time(const struct task_loop *loop)
+{
+    int64_t leading = TASK_NO_TIME;
+    for (size_t i = 0; i < loop->request->input_count; i++) {
+        const struct writers *writers = loop->inputs[i].writers;
+        leading = int64_max(
+            leading, writers ? writers_newest_time(writers) : task_input_clock(loop->task, i).time);
+    }
+    return leading;
+}
+
 static int64_t update_active(struct task_loop *loop, int64_t now, bool silence)
 {
     struct writers_moment moment = {
-        .now_ns = now, .idle_ns = idle_ns(loop), .newest = TASK_NO_TIME, .silence = silence
+        .now_ns = now, .idle_ns = idle_ns(loop), .newest = leading_time(loop), .silence = silence
     };
-    for (size_t i = 0; i < loop->request->input_count; i++) {
-        const struct writers *writers = loop->inputs[i].writers;
-        int64_t time =
-            writers ? writers_newest_time(writers) : task_input_clock(loop->task, i).time;
-        moment.newest = time > moment.newest ? time : moment.newest;
-    }
     int64_t next_ns = update_writers(loop, moment, false);
     for (size_t i = 0; i < loop->request->input_count; i++) {
         struct task_loop_input *input = &loop->inputs[i];
@@ -161,10 +170,44 @@ static int64_t update_active(struct task_loop *loop, int64_t now, bool silence)
     return next_ns;
 }
 
+/* Return the lowest time of the partitions from which the task gets streams, directly or through
+ * internal topics; INT64_MAX if there are none. Its own active partitions count only with `all`. */
+static int64_t slowest_time(const struct task_loop *loop, bool all)
+{
+    const mr_in_decl *const *declared = task_settings(loop->task)->processor->inputs;
+    int64_t slowest = INT64_MAX;
+    for (size_t i = 0; i < loop->request->input_count; i++) {
+        const struct task_request_input *given = &loop->request->inputs[i];
+        if (declared[given->input]->role != MR_IN_STREAM)
+            continue;
+        if (loop->inputs[i].writers)
+            slowest = int64_min(slowest, writers_slowest_time(loop->inputs[i].writers));
+        else if (all || !given->active)
+            slowest = int64_min(slowest, task_input_clock(loop->task, i).time);
+    }
+    return slowest;
+}
+
+/* Set the time at which silent partitions hold the watermark. A producer whose clock is far ahead
+ * does not shorten the hold. */
+static void update_hold(struct task_loop *loop, int64_t wall_ms)
+{
+    int64_t hold_ms = task_settings(loop->task)->idle_hold_ms, due = loop->result->next_due;
+    if (!hold_ms)
+        return;
+    int64_t held_to = slowest_time(loop, false), leading = int64_min(leading_time(loop), wall_ms);
+    if (leading >= hold_ms)
+        held_to = int64_max(held_to, leading - hold_ms);
+    if (due != INT64_MAX && loop->request->held_to < due && held_to >= due)
+        loop->step_needed = true;
+    loop->request->held_to = held_to;
+}
+
 int64_t activity_update(struct task_loop *loop, int64_t now_ns, int64_t wall_ms)
 {
     bool silence = update_silence(loop, now_ns);
     int64_t next_ns = update_active(loop, now_ns, silence);
+    update_hold(loop, wall_ms);
     loop->request->advance_to = TASK_NO_TIME;
     if (loop->result->next_due == INT64_MAX) {
         next_ns = INT64_MAX;
@@ -210,10 +253,11 @@ bool activity_has_readers(const struct task_settings *settings)
     return writes;
 }
 
-/* Return how long after its end a window can close. Its results belong to the time of its end. */
+/* Return how long after its end a window can close, or after its time a timer can fire. Their
+ * results belong to the earlier time. */
 static int64_t results_delay(const struct task_settings *settings)
 {
-    int64_t most = 0;
+    int64_t most = settings->timer_grace_ms;
     for (size_t i = 0; i < settings->store_count; i++) {
         const struct window_spec *window = settings->stores[i].window;
         int64_t own = !window                          ? 0
@@ -237,20 +281,25 @@ static int64_t silent_time(const struct task_loop *loop, int64_t now)
 struct writer_statement activity_statement(
     const struct task_loop *loop, bool bounded, int64_t stated, int64_t now_ns)
 {
-    struct writer_statement statement = { .task = task_index(loop->task), .time = stated };
+    const struct task_settings *settings = task_settings(loop->task);
+    int64_t slowest = slowest_time(loop, true), delay = results_delay(settings);
+    struct writer_statement statement = { .task = task_index(loop->task),
+        .time = stated,
+        .slowest = slowest >= delay ? int64_min(slowest - delay, TASK_TIME_MAX) : TASK_NO_TIME };
     if (loop->result->next_due <= loop->result->progress.watermark)
         return statement; /* results up to the watermark are still to be written */
     int64_t time = loop->result->progress.watermark;
     if (bounded) {
         statement.idle = loop->result->finished;
     } else if (now_ns >= activity_silence_ns(loop)) {
-        statement.idle = loop->result->next_due == INT64_MAX;
+        statement.idle = loop->result->next_due == INT64_MAX ||
+                         (settings->changes_only && settings->idle_advance == IDLE_NONE);
         statement.silent = !statement.idle;
         int64_t silent = silent_time(loop, now_ns);
         time = silent > time ? silent : time;
     }
     if (time != TASK_NO_TIME)
-        time -= results_delay(task_settings(loop->task));
+        time -= delay;
     if (time >= 0 && time > statement.time)
         statement.time = time;
     return statement;

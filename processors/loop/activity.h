@@ -1,6 +1,6 @@
 /*
  * activity.h - decides which inputs of a task are active, and how its time advances in a silence
- * (no input has had a new record for idle.ms). See TIME in task/task.h.
+ * (no input has had a new record for idle.ms). See SILENT PARTITIONS in task/task.h.
  *
  * Call task_loop_update_input for all inputs first. The functions that update the task set
  * step_needed if a step has work because of the update. No job of the task may be running.
@@ -10,7 +10,7 @@
 
 #include "processors/loop/task_loop.h"
 
-/* Set which inputs of the task are active, the times of its internal inputs, and advance_to.
+/* Set which inputs are active, the times of its internal inputs, advance_to and held_to.
  * Returns when to update again if nothing else happens; INT64_MAX: never. */
 int64_t activity_update(struct task_loop *loop, int64_t now_ns, int64_t wall_ms);
 /* Like activity_update, for a bounded run. In such a run, a writer of an internal topic is idle

@@ -8,8 +8,9 @@
 enum {
     /* The type of the control records. Kafka's own types begin at 0, and clients skip others. */
     STATEMENT_TYPE = 0x4d52,
-    KEY_SIZE = 4,    /* i16 version, i16 type */
-    VALUE_SIZE = 17, /* i32 task, i32 task count, i64 time, u8 idle; then u8 silent, if set */
+    KEY_SIZE = 4,        /* i16 version, i16 type */
+    VALUE_SIZE = 26,     /* i32 task, i32 task count, i64 time, u8 idle, u8 silent, i64 slowest */
+    OLD_VALUE_SIZE = 17, /* it ended after `idle` */
     WRITERS_MAX = 1 << 16,
     SAVED_SIZE = 9, /* i64 time, u8 with these flags */
     SAVED_IDLE = 1,
@@ -21,19 +22,20 @@ enum {
 void writer_statement_write(
     const struct writer_statement *statement, int64_t now_ms, struct out *out)
 {
-    uint8_t key[KEY_SIZE] = { 0 }, value[VALUE_SIZE + 1];
+    uint8_t key[KEY_SIZE] = { 0 }, value[VALUE_SIZE];
     be_put16(key + 2, STATEMENT_TYPE);
     be_put32(value, (uint32_t)statement->task);
     be_put32(value + 4, (uint32_t)statement->task_count);
     be_put64(value + 8, (uint64_t)statement->time);
     value[16] = statement->idle;
-    value[VALUE_SIZE] = statement->silent;
+    value[17] = statement->silent;
+    be_put64(value + 18, (uint64_t)statement->slowest);
     struct batch_options options = batch_options_plain(CODEC_NONE);
     options.attributes = BATCH_ATTRIBUTE_CONTROL;
     struct record_view record = {
         .timestamp = now_ms,
         .key = bytes_of(key, sizeof(key)),
-        .value = bytes_of(value, VALUE_SIZE + (size_t)statement->silent),
+        .value = bytes_of(value, sizeof(value)),
     };
     struct batch_builder builder = { 0 };
     batch_builder_begin(&builder, &options);
@@ -49,14 +51,18 @@ static bool read_statement(const struct batch_view *batch, struct writer_stateme
     record_reader_init(&reader, batch, batch->records);
     if (!record_next(&reader, &record) || record.key.len != KEY_SIZE ||
         be_get16(record.key.data) != 0 || be_get16(record.key.data + 2) != STATEMENT_TYPE ||
-        record.value.len < VALUE_SIZE)
+        record.value.len < OLD_VALUE_SIZE)
         return false;
     const uint8_t *value = record.value.data;
     *ret = (struct writer_statement){ .task = (int32_t)be_get32(value),
         .task_count = (int32_t)be_get32(value + 4),
         .time = (int64_t)be_get64(value + 8),
-        .idle = value[16],
-        .silent = record.value.len > VALUE_SIZE && value[VALUE_SIZE] };
+        .idle = value[16] };
+    bool whole = record.value.len >= VALUE_SIZE;
+    ret->silent = whole && value[17];
+    ret->slowest = whole ? (int64_t)be_get64(value + 18) : ret->time;
+    if (!partition_time_valid(ret->slowest))
+        ret->slowest = TASK_NO_TIME;
     return ret->task >= 0 && ret->task < ret->task_count && ret->task_count <= WRITERS_MAX &&
            (ret->time == TASK_NO_TIME || partition_time_valid(ret->time));
 }
@@ -83,12 +89,14 @@ static void apply(struct writers *writers, const struct writer_statement *statem
     if (count > writers->count)
         writers->all = mem_realloc(writers->all, count * sizeof(*writers->all));
     for (size_t i = writers->count; i < count; i++)
-        writers->all[i] = (struct writer){ .time = TASK_NO_TIME, .behind_since_ns = -1 };
+        writers->all[i] =
+            (struct writer){ .time = TASK_NO_TIME, .behind_since_ns = -1, .slowest = TASK_NO_TIME };
     writers->count = count;
     struct writer *writer = &writers->all[statement->task];
     writer->time = statement->time;
     writer->idle = statement->idle;
     writer->silent = statement->silent;
+    writer->slowest = statement->slowest;
 }
 
 void writers_pass(struct writers *writers, int64_t position)
@@ -147,16 +155,31 @@ int64_t writers_awaited_time(const struct writers *writers)
     return low;
 }
 
+int64_t writers_slowest_time(const struct writers *writers)
+{
+    int64_t slowest = writers->count ? INT64_MAX : TASK_NO_TIME;
+    for (size_t i = 0; i < writers->count; i++)
+        slowest = int64_min(slowest, writers->all[i].slowest);
+    return slowest;
+}
+
 /* Return the time from which a writer is ignored; INT64_MAX: not until something changes. */
 static int64_t counts_until(struct writer *writer, const struct writers_moment *moment)
 {
-    if (!writer->idle || !moment->caught_up || writer->time >= moment->newest) {
+    if (!writer->idle || writer->time >= moment->newest) {
         writer->behind_since_ns = -1;
         return INT64_MAX;
     }
     if (writer->behind_since_ns < 0)
         writer->behind_since_ns = moment->now_ns;
-    return writer->behind_since_ns + moment->idle_ns;
+    /* The unread records may end its idleness. Those of other writers don't restart the wait. */
+    return moment->caught_up ? writer->behind_since_ns + moment->idle_ns : INT64_MAX;
+}
+
+void writers_wait_again(struct writers *writers)
+{
+    for (size_t i = 0; i < writers->count; i++)
+        writers->all[i].behind_since_ns = -1;
 }
 
 int64_t writers_update(struct writers *writers, const struct writers_moment *moment,
@@ -203,7 +226,8 @@ bool writers_restore(struct writers *writers, struct bytes *from)
         writers->all[i] = (struct writer){ .time = (int64_t)le_get64(at),
             .idle = at[8] & SAVED_IDLE,
             .silent = at[8] & SAVED_SILENT,
-            .behind_since_ns = -1 };
+            .behind_since_ns = -1,
+            .slowest = TASK_NO_TIME };
     from->len -= 4 + count * SAVED_SIZE;
     from->data = at;
     return true;

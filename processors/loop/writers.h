@@ -8,8 +8,10 @@
  * the partition is the lowest time of all its writers, and neither the speed of the writers nor the
  * order in which their records arrive matters.
  *
- * A writer is idle when its own inputs had no new records for idle.ms, and no window of it is open.
- * Then it does not hold the time of the readers back for longer than a silent partition would.
+ * A writer is idle when its own inputs had no new records for idle.ms, and no result of it waits
+ * for a time. Then it does not hold the time of the readers back for longer than a silent partition
+ * would. For readers with idle.hold.max, a statement also has the time of the writer's slowest
+ * input, active or not.
  */
 #ifndef PROCESSORS_LOOP_WRITERS_H
 #define PROCESSORS_LOOP_WRITERS_H
@@ -26,7 +28,8 @@ struct writer_statement {
     int32_t task, task_count; /* number of the writing task, and how many there are */
     int64_t time;             /* TASK_NO_TIME: not known yet */
     bool idle;
-    bool silent; /* it would be idle, but has open windows or timers */
+    bool silent;     /* it would be idle, but has open windows or timers */
+    int64_t slowest; /* TASK_NO_TIME: not known */
 };
 /* Append the control batch of a statement. `now_ms` is its timestamp. */
 void writer_statement_write(
@@ -37,6 +40,7 @@ struct writer {
     bool idle, silent;
     /* since when this idle writer has held the reader's time back; -1: it does not */
     int64_t behind_since_ns;
+    int64_t slowest; /* is not saved: TASK_NO_TIME until the next statement */
 };
 
 /* A zeroed struct is valid: no writer has made a statement yet. */
@@ -66,6 +70,8 @@ int64_t writers_newest_time(const struct writers *writers);
 /* Return the lowest time of the writers that are not silent, or that have ended their silence in
  * the records that were read. Returns INT64_MAX if there is none. */
 int64_t writers_awaited_time(const struct writers *writers);
+/* Return the lowest time of an input of a writer, active or not; TASK_NO_TIME if one is unknown. */
+int64_t writers_slowest_time(const struct writers *writers);
 
 /* The arguments of writers_update. */
 struct writers_moment {
@@ -80,6 +86,8 @@ struct writers_moment {
  * the next writer will be ignored, or INT64_MAX. */
 int64_t writers_update(struct writers *writers, const struct writers_moment *moment,
     int64_t *ret_time, bool *ret_active);
+/* Let each idle writer hold the time back again, at the end of a silence. */
+void writers_wait_again(struct writers *writers);
 
 /* Encode the writers, and append them to `out`. */
 void writers_save(const struct writers *writers, struct out *out);

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "processors/plugin/idle_settings.h"
 #include "processors/plugin/module.h"
 #include "protocol/base/mem.h"
 
@@ -124,16 +125,22 @@ static uint64_t find_writers(const mr_module *module, const mr_processor *proces
     return writers;
 }
 
-/* Return a processor that gets records which depend on its own output, or NULL. */
-static const mr_processor *find_circle(const mr_module *module, size_t count)
+/* Set sources[i] to the bit mask of all processors upstream of processors[i]. */
+static void find_sources(const mr_module *module, size_t count, uint64_t *sources)
 {
-    uint64_t sources[MODULE_PROCESSORS_MAX]; /* bit mask of the upstream processors of each one */
     for (size_t i = 0; i < count; i++)
         sources[i] = find_writers(module, module->processors[i]);
     for (size_t through = 0; through < count; through++) {
         for (size_t i = 0; i < count; i++)
             sources[i] |= sources[i] >> through & 1 ? sources[through] : 0;
     }
+}
+
+/* Return a processor that gets records which depend on its own output, or NULL. */
+static const mr_processor *find_circle(const mr_module *module, size_t count)
+{
+    uint64_t sources[MODULE_PROCESSORS_MAX];
+    find_sources(module, count, sources);
     for (size_t i = 0; i < count; i++) {
         if (sources[i] >> i & 1)
             return module->processors[i];
@@ -163,7 +170,21 @@ int internal_topics_check(const mr_module *module, char *error, size_t error_siz
     return -EINVAL;
 }
 
-/* ---- naming ---------------------------------------------------------------------------------- */
+/* ---- settings -------------------------------------------------------------------------------- */
+
+/* Return whether results of a processor downstream of `writer` wait for a time. */
+static bool readers_wait(const mr_module *module, const mr_processor *writer)
+{
+    size_t count = settings_list_count((const void *const *)module->processors);
+    uint64_t sources[MODULE_PROCESSORS_MAX], own = 0;
+    bool waits = false;
+    find_sources(module, count, sources);
+    for (size_t i = 0; i < count; i++)
+        own |= (uint64_t)(module->processors[i] == writer) << i;
+    for (size_t i = 0; i < count; i++)
+        waits |= sources[i] & own && idle_results_wait(module->processors[i], NULL);
+    return waits;
+}
 
 static void set_name(char **to, const char *instance, const char *declared)
 {
@@ -185,4 +206,5 @@ void internal_topics_set(
         if (processor->outputs[i]->flags & MR_TOPIC_INTERNAL)
             set_name(&settings->outputs[i], instance, processor->outputs[i]->topic);
     }
+    idle_set_defaults(settings, readers_wait(module, processor));
 }

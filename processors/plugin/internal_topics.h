@@ -21,7 +21,8 @@ const mr_processor *internal_topic_writer(const mr_module *module, const char *t
 bool internal_topics_used(const mr_module *module, const mr_processor *processor);
 /* Return whether a setting (input.<topic> or output.<topic>) would rename an internal topic. */
 bool internal_topics_renamed(const mr_module *module, const char *key);
-/* Replace the names of internal topics in the settings of a processor by their real names. */
+/* Replace the names of internal topics in the settings of a processor by their real names, and
+ * choose the defaults that depend on the readers of these topics. */
 void internal_topics_set(
     struct task_settings *settings, const mr_module *module, const char *instance);
 

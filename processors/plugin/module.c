@@ -326,6 +326,9 @@ static int module_check_processor(
         return module_refuse(check, "unknown flags 0x%x", processor->flags & ~MODULE_DUE_FIRST);
     if ((processor->flags & MR_P_DEAD) && (processor->flags & MR_P_DROP))
         return module_refuse(check, "MR_P_DEAD and MR_P_DROP exclude each other");
+    if (processor->timer_grace_ms < 0 || processor->timer_grace_ms > DAYS_400_MS)
+        return module_refuse(check, "timer_grace_ms is %lld: expected 0 to 400 days",
+            (long long)processor->timer_grace_ms);
     if (!processor->batch)
         return module_refuse(check, "the callback `batch` is missing");
     if (!processor->inputs || !processor->inputs[0])

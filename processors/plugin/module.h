@@ -30,7 +30,7 @@ enum {
  * newer: windows and timers fire before the record that makes them due. */
 #define MODULE_DUE_FIRST (1u << 31)
 /* Flags that SQL sets in mr_processor.flags. They are no part of the ABI. */
-#define MODULE_IDLE_NONE  (1u << 30) /* the default of idle.advance is none */
+#define MODULE_IDLE_NONE  (1u << 30) /* no result waits for a time: see idle_settings.h */
 #define MODULE_TIMER_ADDS (1u << 29) /* `timer` may add to stores, whose windows are MR_WIN_ALL */
 /* The processor is the first step of the next one in its module, and writes the internal topic that
  * this one reads. It is loaded and listed with that processor, and shares its dead-letter topic.

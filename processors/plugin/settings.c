@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "processors/plugin/idle_settings.h"
 #include "processors/plugin/module.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/nearest.h"
@@ -77,7 +78,19 @@ static int set_start(struct task_settings *settings, const char *value)
 
 static int set_idle_ms(struct task_settings *settings, const char *value)
 {
+    settings->idle_given.ms = true;
     return parse_number_within(value, QUANTITY_DURATION, 1, DAYS_400_MS, &settings->idle_ms);
+}
+
+static int set_idle_hold(struct task_settings *settings, const char *value)
+{
+    settings->idle_given.hold = true;
+    return parse_number_within(value, QUANTITY_DURATION, 0, DAYS_400_MS, &settings->idle_hold_ms);
+}
+
+static int set_timer_grace(struct task_settings *settings, const char *value)
+{
+    return parse_number_within(value, QUANTITY_DURATION, 0, DAYS_400_MS, &settings->timer_grace_ms);
 }
 
 /* Return the index of `value` in `words`, or -EINVAL. */
@@ -97,6 +110,7 @@ static int set_idle_advance(struct task_settings *settings, const char *value)
     if (word < 0)
         return word;
     settings->idle_advance = (enum idle_advance)word;
+    settings->idle_given.advance = true;
     return 0;
 }
 
@@ -175,6 +189,8 @@ static const struct common_key {
     { "start", "earliest or latest", set_start },
     { "idle.ms", "a duration from 1 to 400d, such as 5000 or 5s", set_idle_ms },
     { "idle.advance", "elapsed, wallclock or none", set_idle_advance },
+    { "idle.hold.max", "a duration from 0 to 400d, such as 12h or 7d", set_idle_hold },
+    { "timer.grace.ms", "a duration from 0 to 400d, such as 2000 or 2s", set_timer_grace },
     { "time.jump.max", "a duration from 1 to 400d, such as 3600000 or 1h", set_time_jump_max },
     { "align", "true or false", set_align },
     { "commit.interval.ms", "a duration from 0 to 60s", set_commit_interval },
@@ -491,7 +507,7 @@ static void settings_set_defaults(struct task_settings *settings, const mr_proce
         .window_count = settings_list_count((const void *const *)processor->windows),
         .value_count = settings_list_count((const void *const *)processor->conf),
         .idle_ms = 5000,
-        .idle_advance = processor->flags & MODULE_IDLE_NONE ? IDLE_NONE : IDLE_ELAPSED,
+        .timer_grace_ms = processor->timer_grace_ms,
         .time_jump_max_ms = 3600000,
         .max_record_ms = 1000,
         .record_timeout_ms = 10000,
@@ -542,6 +558,9 @@ static int settings_apply_all(struct parse *parse, const struct setting *given, 
                 settings->processor->conf[i]->help ? settings->processor->conf[i]->help
                                                    : "no help given");
     }
+    idle_set_defaults(settings, false);
+    if (settings->idle_hold_ms && settings->idle_advance != IDLE_NONE)
+        return settings_refuse(parse, "idle.hold.max needs idle.advance=none");
     return check_windows(parse);
 }
 

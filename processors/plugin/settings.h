@@ -14,7 +14,11 @@
  *   idle.ms               how long windows stay open for a partition without new records, after
  *                         another partition has passed its time (5000). Records never wait.
  *   idle.advance          elapsed, wallclock or none: how the event time advances when no
- *                         partition has had new records for idle.ms (elapsed)
+ *                         partition has had new records for idle.ms (elapsed; see idle_settings.h)
+ *   idle.hold.max         how far in event time an idle partition still holds the watermark back
+ *                         (0; see idle_settings.h)
+ *   timer.grace.ms        an event timer fires when the watermark is so far past its time (as
+ *                         declared)
  *   time.jump.max         a timestamp that is more than this after its partition's time must be
  *                         confirmed by the next record (1h)
  *   align                 true or false, without effect: records are always processed in the order
@@ -115,6 +119,11 @@ struct task_settings {
     bool has_state_bytes_max; /* it is not the default */
     int64_t workers;          /* 0: not given */
     enum idle_advance idle_advance;
+    int64_t idle_hold_ms, timer_grace_ms;
+    struct idle_given {
+        bool ms, advance, hold; /* the configuration has idle.ms, idle.advance, idle.hold.max */
+    } idle_given;
+    bool changes_only; /* no result waits for a time: see idle_settings.h */
     enum on_error on_error;
     enum codec compression;
 };

@@ -110,7 +110,7 @@ int task_write_dead_item(struct task *task, const struct dead_item *item, const 
     const struct letter letter = {
         .key = item->key,
         .value = item->value,
-        .timestamp = task->call_time,
+        .timestamp = task_result_stamp(task),
         .partition = task->index % task->request.targets[task_target_dead_letters(task)].partitions,
         .facts = { { item->header, item->name }, { "millrace.reason", reason_or_none(reason) } },
         .fact_count = 2,

@@ -90,7 +90,7 @@ enum step_result task_report_changes(struct task *task)
 /* Close the first due window, or call the first due timer. *ret_found is false if none is due. */
 static enum step_result handle_first(struct task *task, bool *ret_found)
 {
-    int64_t timer = task->timers ? task_timers_next(task->timers, MR_CLOCK_EVENT) : INT64_MAX;
+    int64_t timer = task_next_timer(task);
     int64_t wall = task->timers ? task_timers_next(task->timers, MR_CLOCK_WALL) : INT64_MAX;
     bool window = task->emission.active || choose_window(task, task->watermark);
     *ret_found = true;
@@ -108,7 +108,7 @@ static enum step_result handle_first(struct task *task, bool *ret_found)
     if (event)
         task_apply_changes(task, task->rec_first, timer);
     return call_timer(task, event ? MR_CLOCK_EVENT : MR_CLOCK_WALL,
-        event ? task->watermark : task->request.now_ms);
+        event ? task_timer_time(task, task->watermark) : task->request.now_ms);
 }
 
 enum step_result task_handle_due(struct task *task)

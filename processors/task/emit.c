@@ -1,6 +1,8 @@
 /* emit.c - passes the rows of a window to the plugin. */
 #include "processors/task/step.h"
 
+#include "protocol/base/numbers.h"
+
 /* Return the row that is `index` rows after those that the plugin has processed. */
 static const struct window_row *next_row(const struct task *task, uint32_t index)
 {
@@ -82,6 +84,18 @@ enum step_result task_judge_rows(struct task *task, int verdict, uint16_t store)
     return result;
 }
 
+/* Return the timestamp of the window's results. The end of an open window can be in the future,
+ * unless it is the time of a record, as with sessions and sliding windows. */
+static int64_t results_stamp(const struct task *task)
+{
+    const struct task_emission *emission = &task->emission;
+    uint16_t kind = task->stores[emission->store].windows->spec.kind;
+    if (!emission->early || (kind != MR_WIN_TUMBLE && kind != MR_WIN_HOP))
+        return task->call_time;
+    int64_t newest = int64_max(task_newest_time(task), task->watermark);
+    return int64_min(int64_max(newest, int64_max(emission->id.start, 0)), task->call_time);
+}
+
 /* Call `window` with the next rows of the window. */
 static enum step_result call_window(struct task *task)
 {
@@ -91,6 +105,7 @@ static enum step_result call_window(struct task *task)
     bool all = task->stores[emission->store].windows->spec.kind == MR_WIN_ALL;
     task->call_time = all ? task->watermark : emission->id.end - 1;
     task->call_time = task->call_time > 0 ? task->call_time : 0;
+    task->row_stamp = results_stamp(task);
     task->call_max = left < TASK_ARRAY_MAX ? (uint32_t)left : TASK_ARRAY_MAX;
     prepare_rows(task, task->call_max);
     const mr_window window = { .size = sizeof(window),

@@ -90,7 +90,7 @@ static int host_encode_headers(struct task *task, const mr_out *out, int64_t ts)
 static int64_t host_inherited_time(const struct task *task)
 {
     if (task->callback != CALL_BATCH)
-        return task->call_time;
+        return task_result_stamp(task);
     uint32_t i = task_current_index(task);
     return task->metas[i].event_ts != TASK_NO_TIME ? task->metas[i].event_ts : task->recs[i].ts;
 }

@@ -25,6 +25,8 @@ static void append_change(void *context, const struct store_row *row)
     struct record_view record = {
         .timestamp = lives ? row->time : task->request.now_ms, .key = row->key, .value = row->value
     };
+    if (writer->spec->window && writer->spec->window->kind == MR_WIN_SESSION)
+        task_note_sessions(task, row->value);
     if (row->home != HOME_ROW_KEY) {
         uint8_t home[8];
         be_put64(home, row->home);

@@ -37,6 +37,12 @@ enum step_result task_fail(struct task *task, const char *format, ...) PRINTF_LI
 
 /* ---- time.c ---------------------------------------------------------------------------------- */
 
+/* Return the greatest time of all inputs, or TASK_NO_TIME. */
+int64_t task_newest_time(const struct task *task);
+/* Return the time that event timers and the expiry of rows have reached at a watermark. */
+int64_t task_timer_time(const struct task *task, int64_t watermark);
+/* Return the watermark at which the next event timer is due; INT64_MAX if there is none. */
+int64_t task_next_timer(const struct task *task);
 /* Compute `boundary`, `behind` and `array_behind` for a new, empty array. */
 void task_set_boundary(struct task *task);
 /* Update the time of the record's input after the record was processed. `index` is its index in
@@ -151,6 +157,15 @@ void task_begin_migration(struct task *task);
 void task_undo_migration(struct task *task);
 /* Set call_key, call_home and call_time for the current row of `migrate`. */
 void task_note_old_row(struct task *task);
+
+/* ---- hold.c ---------------------------------------------------------------------------------- */
+
+/* Set task->held_to for a step. Silent partitions stop holding the watermark while the state that
+ * time would free takes more than a quarter of the memory that the other state leaves, or while a
+ * key has very many open sessions. */
+void task_set_hold(struct task *task);
+/* Note the sessions of a key that are written to the changelog. */
+void task_note_sessions(struct task *task, struct bytes list);
 
 /* ---- due.c ----------------------------------------------------------------------------------- */
 

@@ -78,6 +78,7 @@ struct task *task_create(const struct task_settings *settings, int32_t index)
     task->request.advance_to = task->watermark = TASK_NO_TIME;
     task->result.next_due = task->result.next_wall_ms = INT64_MAX;
     task->watermark_max = INT64_MAX;
+    task->request.held_to = task->held_to = INT64_MAX;
     task->finish_at = TASK_NO_TIME;
     task->request.write_batch_bytes = TASK_WRITE_BATCH_BYTES;
     task->request.write_batch_bytes_max = TASK_WRITE_BATCH_BYTES_MAX;
@@ -331,7 +332,8 @@ int task_check_limits(struct task *task)
  * them. */
 static void expire_rows(struct task *task)
 {
-    int64_t due = task_next_due(task), time = due < task->watermark ? due : task->watermark;
+    int64_t due = task_next_due(task);
+    int64_t time = task_timer_time(task, due < task->watermark ? due : task->watermark);
     for (size_t i = 0; i < task->settings->store_count; i++) {
         struct state_store *rows = task->stores[i].rows;
         if (task->stores[i].versions) /* the changes that MR_IN_FIRST reads have the time 0 */
@@ -395,6 +397,7 @@ static void begin_write_batch(struct task *task)
         if (store->windows)
             store->rollback_closed_end = store->windows->closed_end;
     }
+    task_set_hold(task);
 }
 
 static void undo_write_batch(struct task *task)

@@ -31,17 +31,23 @@
  *   the far future must be confirmed first (partition_clock.h). The watermark is the lowest time of
  *   all active partitions; tables count only if their changes are passed to the plugin. It never
  *   goes back. A window closes, and an event timer fires, between two records: right before the
- *   record that raises the watermark to its time. (With a module that does not need version 0.2:
- *   right after this record.)
- *   A partition is active unless all its records are processed and the others have waited long
- *   enough: it may hold the watermark back for at most idle.ms. If no partition has had a new
- *   record for idle.ms, none is active (a silence). The first record after a silence makes all
- *   partitions active again, because the others may have records of the same burst.
- *   If open windows take too much memory (state.bytes.max) and can't move to disk, only partitions
- *   with new records count.
+ *   record that raises the watermark to its time plus its grace. (With a module that does not need
+ *   version 0.2: right after this record.)
  *   The time of an internal topic does not follow its records, but the times of the tasks that
  *   write it (processors/loop/writers.h). It advances between two steps, so a window or a timer can
  *   come after records with a later time.
+ * SILENT PARTITIONS
+ *   A partition is active unless all its records are processed and the others have waited long
+ *   enough: it may hold the watermark back for at most idle.ms. If no partition has had a new
+ *   record for idle.ms, none is active (a silence). The first record after a silence makes all
+ *   partitions active again, because the others may have records of the same burst. A partition
+ *   with an open transaction, or whose end is not known, is always active.
+ *   If open windows take too much memory (state.bytes.max), only partitions with new records count.
+ *   If no result waits for a time (plugin/idle_settings.h), a silence does not advance the time,
+ *   and a partition of a stream holds the watermark back even when it is not active, also through
+ *   internal topics. So that state is freed in the end, the watermark follows the newest time at a
+ *   distance of at most idle.hold.max, and the hold is released while the state that it keeps is
+ *   large (see task_set_hold). Records whose windows have closed then are counted as late.
  * LOOKUPS
  *   If a processor has a stream and a table, and one of them is an internal topic, then a record
  *   also waits for older records that the writers of this topic have yet to write. The records of
@@ -203,6 +209,7 @@ struct task_request {
 
     int64_t now_ms;           /* wall-clock time */
     int64_t advance_to;       /* the new watermark if all inputs are inactive; or TASK_NO_TIME */
+    int64_t held_to;          /* silent partitions hold the watermark here; INT64_MAX: they don't */
     size_t write_batch_bytes; /* TASK_WRITE_BATCH_BYTES, or less if storage accepts less */
     size_t write_batch_bytes_max; /* TASK_WRITE_BATCH_BYTES_MAX */
     /* No more input will come. The task then closes all windows, calls all event timers and `end`,

@@ -142,8 +142,12 @@ struct task {
     int64_t array_high; /* the greatest time that an input reaches within the array */
     /* The open windows take much memory, so inputs without new records don't hold them open. */
     bool crowded;
+    int64_t held_to;    /* request.held_to, unless the hold is released: see task_set_hold */
+    bool hold_released; /* this has been logged */
+    bool long_sessions; /* the last write batch had a key with very many open sessions */
     /* The number of inputs that count for the watermark and have a time below `boundary`. `behind`
-     * is the number now, and `array_behind` the number after the whole array is processed. */
+     * is the number now, and `array_behind` the number after the whole array is processed.
+     * `held_to` counts like an input. */
     size_t behind, array_behind;
     struct task_next *queue; /* a heap: the next record of each input, the first one at index 0 */
     size_t queue_count, queue_capacity;
@@ -169,6 +173,7 @@ struct task {
 
     enum task_callback callback;
     int64_t call_time; /* the current time in `window`, `timer` and `end` */
+    int64_t row_stamp; /* the timestamp of the records that `window` writes */
     /* the key and the home (see store.h) of the current row or timer */
     struct bytes call_key;
     uint64_t call_home;
@@ -259,6 +264,13 @@ int64_t task_update_watermark(struct task *task);
 bool task_crosses_boundary(const struct task *task, const struct task_input *input, int64_t ts);
 /* Return the current time of the callback: see millrace/processor.h. */
 int64_t task_current_time(const struct task *task);
+/* Return the timestamp of a record that a callback other than `batch` writes. */
+static inline int64_t task_result_stamp(const struct task *task)
+{
+    return task->callback == CALL_WINDOW ? task->row_stamp : task->call_time;
+}
+/* Return the watermark at which an event timer with the time `at` is due. */
+int64_t task_timer_due(const struct task *task, int64_t at);
 /* Return the time that the partition of the current record had reached before the record. */
 int64_t task_partition_time(const struct task *task);
 /* Return the clock of a record that the plugin writes to an internal topic (record_clock.h). */

@@ -5,6 +5,30 @@
 #include "processors/task/step.h"
 #include "protocol/base/numbers.h"
 
+/* ---- timers ---------------------------------------------------------------------------------- */
+
+/* Return the allowance for disorder. After the end of the input there is nothing to wait for. */
+static int64_t timer_grace(const struct task *task)
+{
+    return task->finish_at == TASK_NO_TIME ? task->settings->timer_grace_ms : 0;
+}
+
+int64_t task_timer_due(const struct task *task, int64_t at)
+{
+    return at > INT64_MAX - timer_grace(task) ? INT64_MAX : at + timer_grace(task);
+}
+
+int64_t task_timer_time(const struct task *task, int64_t watermark)
+{
+    return watermark < INT64_MIN + timer_grace(task) ? INT64_MIN : watermark - timer_grace(task);
+}
+
+int64_t task_next_timer(const struct task *task)
+{
+    return task->timers ? task_timer_due(task, task_timers_next(task->timers, MR_CLOCK_EVENT))
+                        : INT64_MAX;
+}
+
 /* ---- the current time ------------------------------------------------------------------------ */
 
 int64_t task_current_time(const struct task *task)
@@ -25,7 +49,7 @@ int64_t task_lookup_time(struct task *task)
     const struct task_input *input = &task->inputs[task->metas[task_current_index(task)].slot];
     if (time >= input->time.clock.time && time >= task->watermark)
         return time;
-    int64_t watermark = task_update_watermark(task); /* a late record */
+    int64_t watermark = task_timer_time(task, task_update_watermark(task)); /* a late record */
     return time < watermark ? watermark : time;
 }
 
@@ -41,7 +65,7 @@ int64_t task_partition_time(const struct task *task)
 int64_t task_output_clock(const struct task *task)
 {
     if (task->callback != CALL_BATCH)
-        return task->call_time;
+        return task_result_stamp(task);
     const struct task_meta *meta = &task->metas[task_current_index(task)];
     int64_t before = task_partition_time(task);
     struct partition_clock clock = task->inputs[meta->slot].time.clock;
@@ -61,8 +85,7 @@ static int64_t advancing_time(const struct task *task, const struct task_meta *m
 
 /* ---- the watermark --------------------------------------------------------------------------- */
 
-/* Return the greatest time of all inputs, or TASK_NO_TIME. */
-static int64_t newest_time(const struct task *task)
+int64_t task_newest_time(const struct task *task)
 {
     int64_t newest = TASK_NO_TIME, limit = task->request.now_ms + task->settings->time_jump_max_ms;
     for (size_t i = 0; i < task->input_count; i++)
@@ -89,8 +112,8 @@ int64_t task_update_watermark(struct task *task)
             low = input->time.clock.time;
     }
     if (low == INT64_MAX) /* no input counts */
-        low = newest_time(task);
-    low = int64_min(low, task->watermark_max);
+        low = task_newest_time(task);
+    low = int64_min(low, int64_min(task->watermark_max, task->held_to));
     if (low > task->watermark)
         task->watermark = low;
     return task->watermark;
@@ -101,7 +124,7 @@ int64_t task_update_watermark(struct task *task)
 /* Return the watermark at which a window may close or a timer is due next; INT64_MAX: never. */
 static int64_t next_boundary(const struct task *task)
 {
-    int64_t boundary = INT64_MAX;
+    int64_t boundary = task_next_timer(task);
     for (size_t i = 0; i < task->settings->store_count; i++) {
         struct window_store *windows = task->stores[i].windows;
         if (!windows)
@@ -110,8 +133,6 @@ static int64_t next_boundary(const struct task *task)
         if (own < boundary)
             boundary = own;
     }
-    if (task->timers && task_timers_next(task->timers, MR_CLOCK_EVENT) < boundary)
-        boundary = task_timers_next(task->timers, MR_CLOCK_EVENT);
     /* Before the first window has closed, any watermark is a boundary, except for TASK_NO_TIME. */
     return boundary == TASK_NO_TIME ? TASK_NO_TIME + 1 : boundary;
 }
@@ -119,7 +140,7 @@ static int64_t next_boundary(const struct task *task)
 static void set_boundary_to(struct task *task, int64_t boundary)
 {
     task->boundary = boundary;
-    task->behind = 0;
+    task->behind = task->held_to < boundary;
     for (size_t i = 0; i < task->input_count; i++)
         task->behind += input_counts(task, &task->inputs[i]) &&
                         task->inputs[i].time.clock.time < task->boundary;
@@ -229,7 +250,7 @@ void task_note_change(struct task *task, const struct task_change *change)
 static int64_t watermark_with(
     const struct task *task, const struct task_input *changed, int64_t time)
 {
-    int64_t low = INT64_MAX;
+    int64_t low = task->held_to;
     for (size_t i = 0; i < task->input_count; i++) {
         const struct task_input *input = &task->inputs[i];
         int64_t own = input == changed ? time : input->time.clock.time;
@@ -301,9 +322,8 @@ uint32_t task_count_before_due(struct task *task)
 
 int64_t task_next_due(const struct task *task)
 {
-    int64_t due = task->emission.active ? task->watermark : INT64_MAX;
-    if (task->timers && task_timers_next(task->timers, MR_CLOCK_EVENT) < due)
-        due = task_timers_next(task->timers, MR_CLOCK_EVENT);
+    int64_t due =
+        int64_min(task->emission.active ? task->watermark : INT64_MAX, task_next_timer(task));
     for (size_t i = 0; i < task->settings->store_count; i++) {
         struct window_store *windows = task->stores[i].windows;
         if (!windows)

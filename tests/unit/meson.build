@@ -106,6 +106,7 @@ unit_tests = {
   'processors/isolation/worker_protocol': [processors_dep],
   'processors/isolation/worker_result': [processors_dep],
   'processors/loaders/plugin': [processors_dep],
+  'processors/loop/activity': [engine_dep],
   'processors/loop/restarts': [processors_dep],
   'processors/loop/task_loop': [processors_dep],
   'processors/plugin/module': [processors_dep],

@@ -128,7 +128,8 @@ static int64_t update_time(struct attempt *attempt, int64_t now)
     int64_t next_ns =
         activity_update(loop, attempt->activity_ns, wall_ms - lag_ns / CLOCK_NS_PER_MS);
     int64_t silence_ns = activity_silence_ns(loop); /* it makes a writer idle */
-    bool announces = activity_has_readers(&attempt->processor->settings) && silence_ns > attempt->activity_ns;
+    bool announces =
+        activity_has_readers(&attempt->processor->settings) && silence_ns > attempt->activity_ns;
     attempt->check_ns = announces ? int64_min(next_ns, silence_ns) : next_ns;
     return lag_ns ? timer_ns : int64_min(timer_ns, next_ns);
 }

@@ -89,7 +89,10 @@
  *                      (fail, or the default that the processor declares)
  *   idle.ms            how long windows wait for a partition without new records (5000)
  *   idle.advance       elapsed, wallclock or none: how time advances when all partitions are idle
- *                      (elapsed)
+ *                      (elapsed; with MR_EMIT_CHANGES none: see mr_win_decl)
+ *   idle.hold.max      how far in event time an idle partition still holds windows open (0; with
+ *                      MR_EMIT_CHANGES 7d)
+ *   timer.grace.ms     another allowance for disorder than the declared timer_grace_ms
  *   time.jump.max      a timestamp that jumps further must be confirmed by the next record (1h)
  *   commit.interval.ms least time between two commits (0)
  *   max.record.ms      log a callback that makes no progress for this time (1000)
@@ -231,7 +234,9 @@ enum {
 /*
  * A record to be written. Only size, key and value must be set; all other members can be zero.
  * Without the flags MR_OUT_TS and MR_OUT_PARTITION the record gets
- *   time       the current time; -1 if the current record has none
+ *   time       the current time; -1 if the current record has none. An early result of a tumbling
+ *              or hopping window gets the time in the window that is nearest to the newest time of
+ *              the task, because the end of the window may be in the future.
  *   partition  murmur2 of the key modulo the number of partitions, like Kafka's Java client. If the
  *              key is null: the partition of the current record modulo the number of partitions;
  *              outside `batch` 0.
@@ -311,7 +316,7 @@ typedef struct {
 /* [0.2] A timer calls the callback `timer` once, when a clock reaches `at`. Timers are durable,
  * like stores. Clock, key and tag name the timer: setting it again moves it. */
 enum {
-    MR_CLOCK_EVENT = 0, /* the watermark */
+    MR_CLOCK_EVENT = 0, /* the watermark, minus mr_processor.timer_grace_ms */
     MR_CLOCK_WALL = 1,  /* the wall-clock time, now_ms */
 };
 #define MR_NEVER INT64_MAX
@@ -600,6 +605,11 @@ enum {
  * that have changed since the last one, or the whole list if `top` is set. These keys in the
  * configuration replace the declared values: window.<name>.size.ms, .step.ms, .offset.ms,
  * .grace.ms, .emit, .every.ms and .top.
+ *
+ * If all windows have MR_EMIT_CHANGES and there is no callback `timer`, silence makes no record
+ * late: only records advance the time, and windows stay open for a silent partition until the
+ * others are 7 days ahead or the state gets large. MR_WIN_FINAL comes only then. To get it sooner,
+ * set idle.ms and idle.advance.
  */
 typedef struct {
     uint32_t size;
@@ -678,6 +688,12 @@ typedef struct {
      * and last record. Sliding windows have a row for the records of each key and time, which is
      * win_start. */
     int (*migrate)(mr_task *, uint16_t store, const mr_store_decl *old, mr_rows *) MR_CB;
+
+    /* [0.3] The allowance for disorder of event timers, 0 to 400 days. A timer is due when the
+     * watermark reaches at + timer_grace_ms, so a record that is out of order by at most so much
+     * can still move or cancel it. Rows with a time to live are kept as much longer. The current
+     * time of the timer is still `at`. The setting timer.grace.ms replaces the value. */
+    int64_t timer_grace_ms;
 } mr_processor;
 
 typedef struct {

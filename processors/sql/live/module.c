@@ -322,7 +322,7 @@ static mr_processor *make_processor(
     else if (!add_parts(&maker))
         return NULL;
     finish_tables(&maker);
-    if (!statement->dialect_7 && !waits_for_time(query))
+    if (!waits_for_time(query))
         processor->flags |= MODULE_IDLE_NONE;
     add_output(&maker);
     struct out shape = { 0 };

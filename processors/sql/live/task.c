@@ -332,9 +332,15 @@ static struct sql_record record_of(
 int64_t live_result_time(const struct live_task *task, const mr_window *window)
 {
     const struct live_plan *plan = &task->query->plan;
-    if (plan->window)
-        return sql_window_bound(&plan->window->window, window->end) - 1;
-    return task->newest ? task->newest : INT64_MIN;
+    if (!plan->window)
+        return task->newest ? task->newest : INT64_MIN;
+    const struct sql_window *spec = &plan->window->window;
+    if (plan->emit == EMIT_FINAL || spec->kind == WINDOW_SESSION)
+        return sql_window_bound(spec, window->end) - 1;
+    /* The end of an open window is in the future. Its last row may be written before it closes or
+     * when it does, so all its rows get the start. */
+    int64_t start = sql_window_bound(spec, window->start);
+    return start > 0 ? start : 0;
 }
 
 /* Set task->time to the record's time. If a column holds the time, also pass it to the engine. */

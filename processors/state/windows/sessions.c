@@ -237,9 +237,13 @@ static int64_t ops_next_due(struct window_store *store)
 /* Find the first unreported change of a row: an outdated result that is gone, or a session. */
 static const struct window_session *find_change(struct bytes list)
 {
+    struct bytes outdated = list; /* they are at the end, and are searched for each session */
+    for (const struct window_session *open = session_first(list);
+         open && open->state != SESSION_OUTDATED; open = session_next(list, open))
+        outdated = bytes_of(outdated.data + session_size(open), outdated.len - session_size(open));
     for (const struct window_session *next = session_first(list); next;
          next = session_next(list, next)) {
-        const struct window_session *gone = session_find_gone(list, next);
+        const struct window_session *gone = session_find_gone(outdated, next);
         if (gone)
             return gone;
         if (next->state == SESSION_UNREPORTED)

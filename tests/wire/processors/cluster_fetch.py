@@ -18,9 +18,10 @@ import logins
 import probe
 from cluster_runner import (AT_ONCE, DIRECTORY, WAIT_S, Copy, Job, assert_one_window_of_two_posts, before_a_silence,
                             counted, counting, keys, one_post, plugin)
-from two_brokers import TwoBrokers
+from two_brokers import NOT_LEADER, TwoBrokers
 
 TRANSACTIONAL = 0x10
+LEADER_NOT_AVAILABLE = 5
 OFFSET_OUT_OF_RANGE, UNKNOWN_TOPIC, TOPIC_AUTHORIZATION_FAILED, STORAGE_ERROR = 1, 3, 29, 56
 LOGIN = ["security.protocol=SASL_PLAINTEXT", "sasl.mechanisms=PLAIN", "sasl.username=ada", "sasl.password=hush"]
 
@@ -41,8 +42,8 @@ def pair():
     return TwoBrokers(AT_ONCE)
 
 
-def batch(values, **more):
-    now = int(time.time() * 1000)
+def batch(values, ts=None, **more):
+    now = ts or int(time.time() * 1000)
     return batches.build({"records": [{"k": "k", "v": value, "ts": now} for value in values], **more})
 
 
@@ -55,11 +56,11 @@ class Producer:
         answer = probe.ask(connection, "InitProducerId", 1, {**self.identity, "TransactionTimeoutMs": 900000})
         self.identity.update(ProducerId=answer["ProducerId"], ProducerEpoch=answer["ProducerEpoch"])
 
-    def send(self, values, codec="none"):
+    def send(self, values, codec="none", ts=None):
         probe.ask(self.connection, "AddPartitionsToTxn", 1, {
             **{f"V3AndBelow{name}": value for name, value in self.identity.items()},
             "V3AndBelowTopics": [{"Name": self.topic, "Partitions": [0]}]})
-        data = batch(values, codec=codec, attributes=TRANSACTIONAL, pid=self.identity["ProducerId"],
+        data = batch(values, ts, codec=codec, attributes=TRANSACTIONAL, pid=self.identity["ProducerId"],
                      epoch=self.identity["ProducerEpoch"], seq=self.sequence)
         answer = probe.ask(self.connection, "Produce", 7, {
             "TransactionalId": self.identity["TransactionalId"], "Acks": -1, "TimeoutMs": WAIT_S * 1000,
@@ -186,6 +187,59 @@ def old_empty_response(idle_ms):
 def test_an_old_empty_response_is_no_proof_of_a_silence():
     """The task does not fetch while it waits for a commit, for example. Here its process stands still."""
     before_a_silence(old_empty_response)
+
+
+def open_transaction(idle_ms, locked):
+    broker, login = open_and_locked()
+    job, post = one_post(broker, idle_ms)
+    with socket.create_connection((broker.host, broker.port), WAIT_S) as connection:
+        producer = Producer(connection, job.topic("posts"))
+        producer.send([post["value"]], ts=post["timestamp"])
+        with Copy(job, *(login if locked else ())) as copy:
+            copy.wait_for("task 0 runs")
+            time.sleep(idle_ms / 1000 + 1.2)  # a silence would close the window now
+            producer.end(True)
+            assert_one_window_of_two_posts(job)
+
+
+def test_a_partition_with_an_open_transaction_is_not_silent():
+    for locked in (False, True):
+        open_transaction(100, locked)
+
+
+def missing_leader(idle_ms):
+    """With client.rack, librdkafka reads. It does not report a leader that refuses all requests."""
+    job, post = one_post(pair(), idle_ms)
+    refused, repaired = threading.Event(), threading.Event()
+
+    def refuse(_, topic, partition):
+        if topic == job.topic("posts") and not repaired.is_set():
+            partition.update(ErrorCode=NOT_LEADER, Records=b"")
+            refused.set()
+
+    def lose(topic):
+        if topic["Name"] == job.topic("posts") and not repaired.is_set():
+            topic["Partitions"][0].update(ErrorCode=LEADER_NOT_AVAILABLE, LeaderId=-1)
+    with Copy(job, "-X", "client.rack=here", "-X", "topic.metadata.refresh.interval.ms=500") as copy:
+        copy.wait_for("task 0 runs")
+        harness.wait_until(lambda: [row for row in job.offsets() if row["lag"] == 0], WAIT_S, "a commit")
+        job.broker.on_topic, job.broker.on_fetch = lose, refuse
+        try:
+            assert refused.wait(WAIT_S)
+            if copy.seconds_since("task 0 runs") * 1000 + 300 > idle_ms:
+                return False
+            time.sleep(idle_ms / 1000 + 0.7)  # a silence would close the window now
+            copy.process.send_signal(signal.SIGSTOP)
+        finally:
+            repaired.set()
+        job.produce("posts", [post])
+        copy.process.send_signal(signal.SIGCONT)
+        assert_one_window_of_two_posts(job)
+    return True
+
+
+def test_a_partition_without_a_leader_is_not_silent():
+    before_a_silence(missing_leader)
 
 
 def spoil(job, *faults):

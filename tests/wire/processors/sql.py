@@ -113,6 +113,11 @@ def test_properties_of_a_stream_become_those_of_its_topic() -> None:
                 " WINDOW TUMBLING (SIZE 1 HOUR, RETENTION 3 DAYS) GROUP BY a")
     described = harness.millrace("topics", "describe", "kept_windows", broker=broker).stdout.decode()
     assert "259200000" in described and "compact,delete" in described, described
+    sql(broker, "CREATE TABLE kept_weeks WITH (retention = '1 day') AS SELECT a, COUNT(*) AS n FROM kept"
+                " WINDOW TUMBLING (SIZE 7 DAYS) GROUP BY a")
+    described = harness.millrace("topics", "describe", "kept_weeks", broker=broker).stdout.decode()
+    assert str(8 * 86400000) in described, described
+    sql(broker, "DROP TABLE kept_weeks DELETE TOPIC")
     sql(broker, "DROP TABLE kept_windows DELETE TOPIC; DROP STREAM kept DELETE TOPIC")
 
 

@@ -117,6 +117,8 @@ TEST(settings, refuses_invalid_settings)
         { { "idle.ms", "5M" }, "expected a duration" },
         { { "idle.ms", "99999999999999999999" }, "expected a duration" },
         { { "idle.ms", "9223372036854775807d" }, "expected a duration" },
+        { { "idle.hold.max", "401d" }, "expected a duration" },
+        { { "timer.grace.ms", "-1" }, "expected a duration" },
         { { "idle.advance", "fast" }, "elapsed, wallclock or none" },
         { { "align", "yes" }, "true or false" },
         { { "time.jump.max", "0" }, "a duration from 1 to 400d" },

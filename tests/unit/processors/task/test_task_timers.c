@@ -41,6 +41,63 @@ TEST(task_timers, come_before_the_record_that_makes_them_due)
     end_world(world);
 }
 
+/* The heartbeat of `a` at 125 is in time, but comes after that of `b` at 135. */
+TEST(task_timers, wait_for_records_that_are_out_of_order_within_their_grace)
+{
+    mr_processor processor = due_first(&heartbeats);
+    processor.timer_grace_ms = 10;
+    struct world *world = begin_with_one_partition(&processor);
+    produce(world, 0, 100, "a", "");
+    produce(world, 0, 135, "b", "");
+    produce(world, 0, 125, "a", "");
+    produce(world, 0, 164, "b", "");
+    world_run(world);
+    expect_output(world, "");
+    cr_assert_eq(world->task->result.next_due, 165);
+    produce(world, 0, 165, "a", "");
+    world_run(world);
+    expect_output(world, "155 a=155\n");
+    world->task->request.finish = true;
+    step_all(world);
+    cr_assert(world->task->result.finished && strstr(output(world), "194 b=194\n") &&
+              strstr(output(world), "195 a=195\n"));
+    end_world(world);
+}
+
+static int remember_batch(mr_task *t, mr_batch *b)
+{
+    for (const mr_rec *r; (r = mr_next(b));) {
+        mr_put(t, 0, r->key, r->value);
+        if (r->value.n)
+            mr_timer_at(t, r->key, 0, r->ts + 30);
+    }
+    return MR_OK;
+}
+
+static int recall(mr_task *t, const mr_timer *due)
+{
+    return mr_emit(t, 0, due->key, mr_get(t, 0, due->key));
+}
+
+TEST(task_timers, find_the_rows_that_were_alive_at_their_time)
+{
+    static const mr_store_decl seen = { sizeof(seen), MR_STORE_KV, .ttl_ms = 31, .name = "seen" };
+    static const mr_store_decl *const stores[] = { &seen, NULL };
+    mr_processor processor = due_first(&heartbeats);
+    processor.stores = stores;
+    processor.batch = remember_batch;
+    processor.timer = recall;
+    processor.timer_grace_ms = 10;
+    struct world *world = begin_with_one_partition(&processor);
+    produce(world, 0, 100, "a", "kept");
+    produce(world, 0, 139, "b", "");
+    world_run(world);
+    produce(world, 0, 140, "b", "");
+    world_run(world);
+    expect_output(world, "130 a=kept\n");
+    end_world(world);
+}
+
 static int impatient_batch(mr_task *t, mr_batch *b)
 {
     for (const mr_rec *r; (r = mr_next(b));)

@@ -126,7 +126,7 @@ TEST(live_time, advances_in_a_pause_only_if_results_wait)
     static const struct example examples[] = {
         { TABLE COUNTS, "{k:x,c:1} {k:x,c:2} " },
         { TABLE "SELECT MAX(c) AS m FROM (" COUNTS ")", "{m:1} {m:2} " },
-        { SQL_DIALECT_7 TABLE COUNTS, "{k:x,c:1} ", 1 },
+        { SQL_DIALECT_7 TABLE COUNTS, "{k:x,c:1} {k:x,c:2} " },
         { TABLE COUNTS " EMIT FINAL", "{k:x,c:1} ", 1 },
         { STREAM "SELECT LAG(id) OVER (ORDER BY _ts) AS l FROM e", "{l:null} {l:1} " },
         { TABLE "SELECT k, COUNT(*) AS c FROM e GROUP BY k EMIT EVERY INTERVAL '1' SECOND",
