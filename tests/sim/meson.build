@@ -103,6 +103,15 @@ sim_operators = executable('sim_operators', 'processors/sim_operators.c', link_w
   dependencies: [engine_dep, cc.find_library('m', required: false)], build_by_default: false)
 test('sim_operators', sim_operators, suite: 'sim', args: ['1', part == 1 ? '6' : '2'], timeout: 300)
 
+# Windows and joins equal a model while producers pause, are cut off and use transactions;
+# `build/tests/sim/sim_time FIRST-SEED COUNT`.
+time_lib = static_library('time_plugin', 'processors/time_plugin.c', include_directories: processor_include,
+  c_args: ['-Dmr_module_v0=time_module'], build_by_default: false)
+sim_time = executable('sim_time', 'processors/sim_time.c', link_with: time_lib, dependencies: [engine_dep],
+  build_by_default: false)
+test('sim_time', sim_time, suite: 'sim', args: ['1', '2'], timeout: 300)
+test('sim_time_long', sim_time, suite: 'long', args: ['3', '100'], timeout: 1800)
+
 # A whole broker with its clients; `build/tests/sim/sim_broker FIRST-SEED COUNT STEPS [--verbose]`.
 cluster_lib = static_library('cluster', ['machine/seeds.c', 'broker/assignor.c', 'broker/client.c',
   'broker/cluster.c', 'broker/group_model.c', 'broker/group_model_expiry.c', 'broker/ledger.c',
