@@ -7,6 +7,7 @@
 #ifndef SQL_RELATION_H
 #define SQL_RELATION_H
 
+#include "processors/remote/record_decoder.h"
 #include "processors/sql/language/syntax.h"
 
 struct sql_prepared;
@@ -28,30 +29,6 @@ enum sql_format {
 };
 /* Return the name of a format as it stands in a sentence. */
 const char *sql_format_description(enum sql_format format);
-
-/* Whether records begin with the id of their schema: see remote/registry.h. */
-enum sql_framing {
-    FRAMING_ANY, /* read both forms, and write records without an id */
-    FRAMING_NEVER,
-    FRAMING_ALWAYS,
-};
-
-/* The schema of FORMAT_AVRO, FORMAT_PROTOBUF and framed JSON. All threads can use it. */
-struct sql_schema {
-    struct bytes text;        /* the schema; null: the registry has each record's schema */
-    struct bytes message;     /* the name of a Protobuf message; null: the first one */
-    struct bytes url;         /* of the registry, or null */
-    struct bytes authorities; /* certificates to trust for the registry, or null */
-    enum sql_framing framing;
-    bool no_presence;  /* in a Protobuf schema that follows from columns, no field is optional */
-    bool optional;     /* of keys: they are text unless they or the registry have a schema */
-    int64_t reader_id; /* the id of the schema that the columns came from; -1: none */
-    int64_t id;        /* the only schema id that is read and written; -1: none */
-    struct avro_schema *avro;            /* `text` parsed, for FORMAT_AVRO */
-    struct protobuf_schema *protobuf;    /* `text` parsed, for FORMAT_PROTOBUF */
-    const struct protobuf_message *type; /* the chosen message of `protobuf` */
-    struct registry *registry;           /* client for `url`, or NULL */
-};
 
 enum sql_pseudo {
     PSEUDO_KEY,       /* VARCHAR */
@@ -83,7 +60,7 @@ struct sql_relation {
      * columns are the key columns. It has `is_key`. Otherwise NULL. */
     const struct sql_relation *key;
     bool is_key;
-    struct sql_schema schema;
+    struct record_schema schema;
     enum sql_misfit on_error;
     struct sql_column *columns;               /* the declared ones, then those of enum sql_pseudo */
     size_t column_count;                      /* without the pseudo columns */
@@ -180,7 +157,7 @@ void sql_open_registry(
  * relation. A schema that is not wrapped gives one column, rowval or rowkey as in ksqlDB. Returns
  * NULL on an error. See relation_schema.c. */
 const struct sql_statement *sql_schema_columns(struct arena *arena,
-    const struct sql_relation *relation, const struct sql_schema *schema, struct sql_place place,
+    const struct sql_relation *relation, const struct record_schema *schema, struct sql_place place,
     struct sql_error *error);
 /* Return whether the whole of an Avro schema is the relation's only column. */
 bool sql_schema_is_bare(const struct sql_relation *relation, const struct avro_schema *schema);

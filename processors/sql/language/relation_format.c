@@ -64,7 +64,7 @@ static uint8_t read_delimiter(
 static void read_format(struct sql_relation *relation, const struct sql_statement *statement,
     const struct side *side, struct sql_error *error)
 {
-    struct sql_schema *schema = &relation->schema;
+    struct record_schema *schema = &relation->schema;
     for (size_t i = 0; i < ARRAY_COUNT(formats); i++) {
         if (sql_property_is(statement, side->format, formats[i].names))
             relation->format = (enum sql_format)i;
@@ -173,7 +173,7 @@ struct sql_relation sql_key_format(const struct sql_relation *relation,
         return key;
     }
     key.format = relation->format;
-    key.schema = (struct sql_schema){ .url = relation->schema.url,
+    key.schema = (struct record_schema){ .url = relation->schema.url,
         .authorities = relation->schema.authorities,
         .framing = FRAMING_ALWAYS,
         .id = -1,

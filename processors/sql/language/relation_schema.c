@@ -19,7 +19,7 @@ enum { REASON_SIZE = 200 };
 
 /* ---- the columns of a schema ----------------------------------------------------------------- */
 
-static int read_protobuf(struct sql_schema *schema, char *reason, size_t size)
+static int read_protobuf(struct record_schema *schema, char *reason, size_t size)
 {
     struct bytes wanted = schema->message;
     char *name = wanted.data ? mem_strndup((const char *)wanted.data, wanted.len) : NULL;
@@ -37,7 +37,7 @@ static int read_protobuf(struct sql_schema *schema, char *reason, size_t size)
 static bool read_schema(
     struct sql_relation *relation, struct sql_place place, struct sql_error *error)
 {
-    struct sql_schema *schema = &relation->schema;
+    struct record_schema *schema = &relation->schema;
     char reason[REASON_SIZE] = "out of memory";
     int status = relation->format == FORMAT_PROTOBUF ? read_protobuf(schema, reason, sizeof(reason))
                                                      : avro_schema_parse(schema->text, NULL, 0,
@@ -60,7 +60,7 @@ bool sql_schema_is_bare(const struct sql_relation *relation, const struct avro_s
 }
 
 const struct sql_statement *sql_schema_columns(struct arena *arena,
-    const struct sql_relation *relation, const struct sql_schema *schema, struct sql_place place,
+    const struct sql_relation *relation, const struct record_schema *schema, struct sql_place place,
     struct sql_error *error)
 {
     struct out text = { 0 };
@@ -140,7 +140,7 @@ static void add_columns(struct arena *arena, struct sql_relation *relation,
 static bool check_schema(const struct sql_relation *relation, bool named, struct sql_place place,
     struct sql_error *error)
 {
-    const struct sql_schema *schema = &relation->schema;
+    const struct record_schema *schema = &relation->schema;
     const char *problem = NULL;
     if (schema->text.data)
         return true;
@@ -162,7 +162,7 @@ static bool check_schema(const struct sql_relation *relation, bool named, struct
 void sql_open_registry(
     struct sql_relation *relation, struct sql_place place, struct sql_error *error)
 {
-    struct sql_schema *schema = &relation->schema;
+    struct record_schema *schema = &relation->schema;
     char reason[REASON_SIZE];
     char *url = mem_strndup((const char *)schema->url.data, schema->url.len);
     if (registry_create(url, &schema->registry, reason, sizeof(reason)))

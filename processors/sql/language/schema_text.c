@@ -23,7 +23,7 @@ struct schema_writer {
     uint32_t structs;    /* number of structs written; each needs a unique name */
     struct bytes name;   /* the first name that schemas do not allow; null: none */
     struct bytes nested; /* the first column that Protobuf can't have; null: none */
-    bool no_presence;    /* see struct sql_schema */
+    bool no_presence;    /* see struct record_schema */
     struct bytes own;    /* the first field whose type ksqlDB writes in another way; null: none */
 };
 

@@ -303,7 +303,7 @@ static int write_record(struct sql_encoder *encoder, const struct sql_value *val
     struct out *out, char *error, size_t error_size)
 {
     const struct sql_relation *relation = encoder->relation;
-    const struct sql_schema *schema = &relation->schema;
+    const struct record_schema *schema = &relation->schema;
     const struct registry_schema *registered = encoder->registered;
     const struct avro_schema *avro = registered ? registered->avro : schema->avro;
     const struct protobuf_message *message = registered ? encoder->message : schema->type;

@@ -32,7 +32,9 @@ void sql_reader_init(
         reader->needs_headers |= column->header.data != NULL;
         reader->needs_value |= !in_key && !column->header.data;
     }
-    reader->decoder.relation = relation;
+    reader->decoder.schema = &relation->schema;
+    reader->decoder.side = sql_side_name(relation);
+    reader->decoder.dialect_7 = relation->dialect_7;
     reader->needs_headers |= sql_headers_name_schemas(relation);
     if (!relation->key || relation->key_in_value)
         return;
@@ -54,7 +56,7 @@ void sql_reader_done(struct sql_reader *reader)
         sql_reader_done(reader->key_reader);
         mem_free(reader->key_reader);
     }
-    sql_decoder_done(&reader->decoder);
+    record_decoder_done(&reader->decoder);
     out_done(&reader->converted);
     mem_free(reader->values);
     *reader = (struct sql_reader){ 0 };
@@ -394,7 +396,7 @@ static bool read_record(
     struct sql_reader *reader, const struct sql_record *record, struct sql_scratch *scratch)
 {
     const struct sql_relation *relation = reader->relation;
-    int status = sql_decode(&reader->decoder, record->value, schema_header(relation, record),
+    int status = record_decode(&reader->decoder, record->value, schema_header(relation, record),
         reader->error, sizeof(reader->error));
     if (status == -ENOMEM)
         (void)misfit(reader, "memory has run out");

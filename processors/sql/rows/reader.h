@@ -8,7 +8,7 @@
 #ifndef SQL_READER_H
 #define SQL_READER_H
 
-#include "processors/sql/rows/decode.h"
+#include "processors/remote/record_decoder.h"
 #include "processors/sql/rows/members.h"
 
 struct sql_header {
@@ -30,7 +30,7 @@ struct sql_reader {
     struct sql_value *values;
     bool needs_value, needs_key, needs_headers;
     struct sql_members members, key_members;
-    struct sql_decoder decoder;
+    struct record_decoder decoder;
     struct out converted;          /* temporary text */
     struct sql_reader *key_reader; /* for relation->key; or NULL */
     int status; /* 0, or why the query can't go on, such as -EIO if a registry does not answer */

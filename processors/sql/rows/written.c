@@ -28,11 +28,7 @@ char *sql_subject(const struct sql_relation *relation)
 const struct protobuf_message *sql_schema_message(
     const struct sql_relation *relation, const struct registry_schema *schema)
 {
-    struct bytes wanted = relation->schema.message;
-    char *name = wanted.data ? mem_strndup((const char *)wanted.data, wanted.len) : NULL;
-    const struct protobuf_message *message = protobuf_message_by_name(schema->protobuf, name);
-    mem_free(name);
-    return message;
+    return record_schema_message(&relation->schema, schema->protobuf);
 }
 
 bool sql_schema_suits(const struct sql_relation *relation, const struct registry_schema *schema,
@@ -99,7 +95,7 @@ static bool rows_fit(const struct sql_relation *relation, const struct registry_
     if (schema->format == REGISTRY_JSON ||
         !sql_schema_suits(relation, schema, ignored, sizeof(ignored)))
         return false;
-    const struct sql_schema described = { .avro = schema->avro,
+    const struct record_schema described = { .avro = schema->avro,
         .type = schema->protobuf ? sql_schema_message(relation, schema) : NULL };
     if (schema->avro && !bare &&
         avro_missing(schema->avro, is_written, (void *)(uintptr_t)relation).data)

@@ -147,7 +147,7 @@ static const struct sql_statement *find_fields(const struct sql_source *source, 
     if (schema->protobuf && !relation->schema.message.data)
         choose_message(source, relation, schema);
     relation->schema.reader_id = schema->id;
-    struct sql_schema described = { .avro = schema->avro,
+    struct record_schema described = { .avro = schema->avro,
         .type = schema->protobuf ? sql_schema_message(relation, schema) : NULL };
     return sql_schema_columns(arena, relation, &described, place, error);
 }
@@ -199,7 +199,7 @@ static void write_columns(struct out *out, const struct sql_statement *statement
 
 /* Append the properties that say where the columns came from. */
 static void write_origin(
-    struct out *out, const struct sql_statement *statement, const struct sql_schema *schema)
+    struct out *out, const struct sql_statement *statement, const struct record_schema *schema)
 {
     if (schema->reader_id > 0 && !sql_property(statement, "reader_schema_id").data &&
         !statement->dialect_7 && schema->id < 0)

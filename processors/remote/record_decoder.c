@@ -1,27 +1,36 @@
-/* decode.c - see decode.h. */
-#include "processors/sql/rows/decode.h"
+/* Decodes records in Avro and Protobuf. See record_decoder.h. */
+#include "processors/remote/record_decoder.h"
 
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "processors/sql/rows/written.h"
 #include "protocol/base/mem.h"
 #include "protocol/formats/avro/avro.h"
 #include "protocol/formats/protobuf/protobuf.h"
 
 struct decoding {
-    struct sql_decoder *decoder;
-    const struct sql_schema *schema;
+    struct record_decoder *decoder;
+    const struct record_schema *schema;
     struct bytes tag, data;
     struct bytes *place; /* what begins with the indexes of the Protobuf message */
     char *error;
     size_t error_size;
 };
 
-void sql_decoder_done(struct sql_decoder *decoder)
+void record_decoder_done(struct record_decoder *decoder)
 {
     datums_done(&decoder->datums);
+}
+
+const struct protobuf_message *record_schema_message(
+    const struct record_schema *schema, const struct protobuf_schema *file)
+{
+    struct bytes wanted = schema->message;
+    char *name = wanted.data ? mem_strndup((const char *)wanted.data, wanted.len) : NULL;
+    const struct protobuf_message *message = protobuf_message_by_name(file, name);
+    mem_free(name);
+    return message;
 }
 
 /* Write a message that begins with "the value" or "the key". Returns -EBADMSG. */
@@ -34,15 +43,15 @@ static int misfit(const struct decoding *decoding, const char *format, ...)
     (void)vsnprintf(text, sizeof(text), format, args);
     va_end(args);
     (void)snprintf(decoding->error, decoding->error_size, "the %s %s",
-        sql_side_name(decoding->decoder->relation), text);
+        decoding->decoder->side, text);
     return -EBADMSG;
 }
 
-/* ---- with the relation's schema -------------------------------------------------------------- */
+/* ---- with the given schema ------------------------------------------------------------------- */
 
 static int decode_protobuf(struct decoding *decoding)
 {
-    const struct sql_schema *schema = decoding->schema;
+    const struct record_schema *schema = decoding->schema;
     uint32_t id;
     /* No message begins with a zero, so the two forms can't be confused. */
     if ((decoding->tag.data || registry_frame(decoding->data, &id, &decoding->data)) &&
@@ -55,7 +64,7 @@ static int decode_protobuf(struct decoding *decoding)
 /* With FRAMING_ANY, a value that begins with a zero is framed if the rest of it fits the schema. */
 static int decode_avro(const struct decoding *decoding)
 {
-    const struct sql_schema *schema = decoding->schema;
+    const struct record_schema *schema = decoding->schema;
     struct datums *datums = &decoding->decoder->datums;
     struct bytes rest;
     uint32_t id;
@@ -72,8 +81,8 @@ static int decode_avro(const struct decoding *decoding)
 
 static int find_reader(const struct decoding *decoding)
 {
-    struct sql_decoder *decoder = decoding->decoder;
-    const struct sql_schema *schema = decoding->schema;
+    struct record_decoder *decoder = decoding->decoder;
+    const struct record_schema *schema = decoding->schema;
     const struct registry_schema *found;
     decoder->avro = schema->avro;
     decoder->type = schema->type;
@@ -84,7 +93,7 @@ static int find_reader(const struct decoding *decoding)
             return status;
         decoder->avro = status ? NULL : found->avro;
         if (!status && found->protobuf)
-            decoder->type = sql_schema_message(decoder->relation, found);
+            decoder->type = record_schema_message(schema, found->protobuf);
     }
     decoder->has_reader = true;
     return 0;
@@ -92,7 +101,7 @@ static int find_reader(const struct decoding *decoding)
 
 static int find_writer(const struct decoding *decoding)
 {
-    struct sql_decoder *decoder = decoding->decoder;
+    struct record_decoder *decoder = decoding->decoder;
     CHECK(decoding->tag.data); /* with a registry, the framing is FRAMING_ALWAYS */
     if (decoder->writer && memcmp(decoder->tag, decoding->tag.data, decoding->tag.len) == 0)
         return 0;
@@ -111,12 +120,12 @@ static struct bytes short_name(struct bytes name)
     return point ? bytes_of(point + 1, (size_t)(bytes_end(name) - point - 1)) : name;
 }
 
-/* Return whether a record's message is the one that the relation reads. If the record's schema has
+/* Return whether a record's message is the one that is read. If the record's schema has
  * none of that name, it was renamed, and is recognized by its position. */
-static bool is_wanted(const struct sql_decoder *decoder, const struct protobuf_message *message)
+static bool is_wanted(const struct record_decoder *decoder, const struct protobuf_message *message)
 {
     struct bytes wanted =
-        decoder->type ? protobuf_message_name(decoder->type) : decoder->relation->schema.message;
+        decoder->type ? protobuf_message_name(decoder->type) : decoder->schema->message;
     int32_t indexes[FORMATS_DEPTH_MAX];
     if (!wanted.data || bytes_equal(wanted, decoder->message))
         return true;
@@ -134,14 +143,14 @@ static bool is_wanted(const struct sql_decoder *decoder, const struct protobuf_m
 
 static int decode_message(struct decoding *decoding)
 {
-    struct sql_decoder *decoder = decoding->decoder;
+    struct record_decoder *decoder = decoding->decoder;
     const struct protobuf_message *message =
         registry_read_place(decoder->writer->protobuf, decoding->place);
     if (!message)
         return misfit(decoding, "names no message of the schema %s", decoder->writer->name);
     decoder->message = protobuf_message_name(message);
     decoder->resolved = decoder->type;
-    if (!decoder->relation->dialect_7 && !is_wanted(decoder, message))
+    if (!decoder->dialect_7 && !is_wanted(decoder, message))
         return misfit(decoding, "has another message than the stream: %.*s",
             (int)decoder->message.len, (const char *)decoder->message.data);
     int status = protobuf_read(message, decoder->type, decoding->data, &decoder->datums);
@@ -152,7 +161,7 @@ static int decode_message(struct decoding *decoding)
 
 static int decode_registered(struct decoding *decoding)
 {
-    struct sql_decoder *decoder = decoding->decoder;
+    struct record_decoder *decoder = decoding->decoder;
     int status = find_writer(decoding);
     if (!status && !decoder->has_reader)
         status = find_reader(decoding);
@@ -174,10 +183,10 @@ static int decode_registered(struct decoding *decoding)
     return misfit(decoding, "does not fit the schema %s", decoder->writer->name);
 }
 
-int sql_decode(struct sql_decoder *decoder, struct bytes value, struct bytes header, char *error,
+int record_decode(struct record_decoder *decoder, struct bytes value, struct bytes header, char *error,
     size_t error_size)
 {
-    const struct sql_schema *schema = &decoder->relation->schema;
+    const struct record_schema *schema = decoder->schema;
     struct decoding decoding = { decoder, schema, .data = value, .error = error,
         .error_size = error_size };
     decoding.place = header.data ? &header : &decoding.data;
@@ -185,7 +194,7 @@ int sql_decode(struct sql_decoder *decoder, struct bytes value, struct bytes hea
     decoder->resolved = true;
     if (header.data && !registry_split(header, &decoding.tag, &header))
         return misfit(&decoding, "has no schema id in its header __%s_schema_id",
-            sql_side_name(decoder->relation));
+            decoder->side);
     if (!header.data && schema->framing == FRAMING_ALWAYS &&
         !registry_split(value, &decoding.tag, &decoding.data))
         return misfit(&decoding, "does not begin with a schema id");
@@ -196,7 +205,7 @@ int sql_decode(struct sql_decoder *decoder, struct bytes value, struct bytes hea
     uint32_t id = decoding.tag.data ? be_get32(decoding.tag.data + 1) : 0;
     if (schema->id >= 0 && id != (uint64_t)schema->id)
         return misfit(&decoding, "has the schema %u, not %lld", id, (long long)schema->id);
-    if (schema->protobuf && (!schema->registry || decoder->relation->dialect_7 || schema->id >= 0))
+    if (schema->protobuf && (!schema->registry || decoder->dialect_7 || schema->id >= 0))
         return decode_protobuf(&decoding);
     return schema->registry ? decode_registered(&decoding) : decode_avro(&decoding);
 }
