@@ -1,6 +1,7 @@
 # What authors of processors include: millrace/processor.h.
 processor_include = include_directories('include')
-install_headers('include/millrace/processor.h', 'include/millrace/processor.hpp', subdir: 'millrace')
+install_headers('include/millrace/formats.h', 'include/millrace/processor.h', 'include/millrace/processor.hpp',
+  subdir: 'millrace')
 
 subdir('isolation')
 math_dep = cc.find_library('m', required: false)
@@ -49,6 +50,9 @@ processors_sources = isolation_sources + files(
   'engine/transfer.c',
   'engine/watchdog.c',
   'engine/workers.c',
+  'formats/codec.c',
+  'formats/codec_read.c',
+  'formats/codec_write.c',
   'loaders/plugin.c',
   'loaders/shared_object.c',
   'loaders/sql.c',
@@ -142,6 +146,7 @@ processors_sources = isolation_sources + files(
   'task/finish.c',
   'task/hold.c',
   'task/host.c',
+  'task/host_formats.c',
   'task/host_state.c',
   'task/input_reader.c',
   'task/lookups.c',

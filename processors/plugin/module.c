@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "processors/include/millrace/formats.h"
 #include "processors/plugin/input_flags.h"
 #include "processors/plugin/internal_topics.h"
 #include "processors/plugin/settings.h"
@@ -225,7 +226,7 @@ static int module_check_conf(struct check_context *check, const mr_conf_decl *co
     int r = module_check_name(check, "key", conf->key, MODULE_NAME_MAX);
     if (r)
         return r;
-    if (conf->type < MR_STR || conf->type > MR_SIZE || conf->type == 4)
+    if (conf->type < MR_STR || conf->type > MR_FORMAT || conf->type == 4)
         return module_refuse(check, "type %u is not implemented", conf->type);
     if (conf->flags)
         return module_refuse(check, "unknown flags 0x%x", conf->flags);
@@ -385,10 +386,12 @@ int module_check(const mr_module *module, char *error, size_t error_size)
     int r = module_check_version(&check, module);
     if (r)
         return r;
-    if (module->needs_ext && module->needs_ext[0])
-        return module_refuse(&check,
-            "it needs the extension '%.100s', which this version of Millrace does not have",
-            module->needs_ext[0]);
+    for (const char *const *name = module->needs_ext; name && *name; name++) {
+        if (strcmp(*name, MR_FORMATS) != 0)
+            return module_refuse(&check,
+                "it needs the extension '%.100s', which this version of Millrace does not have",
+                *name);
+    }
     size_t count = list_count(module->processors);
     if (count < 1 || count > MODULE_PROCESSORS_MAX)
         return module_refuse(

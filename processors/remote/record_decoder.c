@@ -42,8 +42,8 @@ static int misfit(const struct decoding *decoding, const char *format, ...)
     va_start(args, format);
     (void)vsnprintf(text, sizeof(text), format, args);
     va_end(args);
-    (void)snprintf(decoding->error, decoding->error_size, "the %s %s",
-        decoding->decoder->side, text);
+    (void)snprintf(
+        decoding->error, decoding->error_size, "the %s %s", decoding->decoder->side, text);
     return -EBADMSG;
 }
 
@@ -183,8 +183,8 @@ static int decode_registered(struct decoding *decoding)
     return misfit(decoding, "does not fit the schema %s", decoder->writer->name);
 }
 
-int record_decode(struct record_decoder *decoder, struct bytes value, struct bytes header, char *error,
-    size_t error_size)
+int record_decode(struct record_decoder *decoder, struct bytes value, struct bytes header,
+    char *error, size_t error_size)
 {
     const struct record_schema *schema = decoder->schema;
     struct decoding decoding = { decoder, schema, .data = value, .error = error,
@@ -193,8 +193,7 @@ int record_decode(struct record_decoder *decoder, struct bytes value, struct byt
     decoder->json = decoder->message = bytes_of(NULL, 0);
     decoder->resolved = true;
     if (header.data && !registry_split(header, &decoding.tag, &header))
-        return misfit(&decoding, "has no schema id in its header __%s_schema_id",
-            decoder->side);
+        return misfit(&decoding, "has no schema id in its header __%s_schema_id", decoder->side);
     if (!header.data && schema->framing == FRAMING_ALWAYS &&
         !registry_split(value, &decoding.tag, &decoding.data))
         return misfit(&decoding, "does not begin with a schema id");

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "processors/plugin/module.h"
+#include "processors/task/host_formats.h"
 #include "processors/task/step.h"
 #include "protocol/base/scope.h"
 
@@ -118,9 +119,11 @@ enum step_result task_judge_item(struct task *task, int verdict, const struct de
 
 enum step_result task_ensure_instance(struct task *task)
 {
-    enum step_result result = STEP_OK;
     if (task->created)
         return STEP_OK;
+    enum step_result result = task_open_codecs(task);
+    if (result != STEP_OK)
+        return result;
     task->created = true;
     task->instance_outdated = false;
     task->handle.self = task->processor->data;

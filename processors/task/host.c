@@ -13,19 +13,20 @@
 #include <string.h>
 
 #include "processors/plugin/module.h"
+#include "processors/task/host_formats.h"
+#include "processors/task/host_guard.h"
 #include "processors/task/host_state.h"
 #include "processors/task/record_clock.h"
 #include "processors/task/skipped.h"
 #include "processors/task/task_internal.h"
 #include "protocol/base/mem.h"
 #include "protocol/base/murmur2.h"
-#include "protocol/base/scope.h"
 
 enum { HEADERS_MAX = 100000, WHY_MAX = 200, LINE_MAX_LEN = 500, METRIC_NAME_MAX = 100 };
 
 static const void *host_ext(mr_task *handle, const char *id)
 {
-    return NULL;
+    return id && strcmp(id, MR_FORMATS) == 0 ? &task_formats : NULL;
 }
 
 /* ---- emit ------------------------------------------------------------------------------------ */
@@ -256,29 +257,6 @@ static void host_count(mr_task *handle, const char *metric, int64_t n)
 }
 
 /* ---- the table ------------------------------------------------------------------------------- */
-
-/*
- * Define guarded_NAME, which calls NAME. If an embedded broker has a fatal error during the call
- * (scope.h), guarded_NAME returns `failure`. It does not longjmp over the plugin's frames, which
- * would leak locks and C++ objects. After the callback, task_leave ends the step.
- */
-#define GUARD(type, failure, name, parameters, ...)                                                \
-    static type guarded_##name parameters                                                          \
-    {                                                                                              \
-        struct scope_guard guard;                                                                  \
-        if (!scope_thread.scope)                                                                   \
-            return name(__VA_ARGS__);                                                              \
-        if (atomic_load(&scope_thread.scope->failed)) /* the state of the task may be damaged */   \
-            return failure;                                                                        \
-        scope_begin(&guard);                                                                       \
-        if (setjmp(guard.jump)) {                                                                  \
-            scope_end(&guard);                                                                     \
-            return failure;                                                                        \
-        }                                                                                          \
-        type result = name(__VA_ARGS__);                                                           \
-        scope_end(&guard);                                                                         \
-        return result;                                                                             \
-    }
 
 static const mr_buf nothing = { NULL, 0 };
 GUARD(int, MR_ELIMIT, host_emit, (mr_task * t, const mr_out *out), t, out)

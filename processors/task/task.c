@@ -25,6 +25,7 @@
  *  - there is no current record while windows are emitted
  *  - the closed_end of windows does not change while the plugin processes an array
  */
+#include "processors/task/host_formats.h"
 #include "processors/task/task_internal.h"
 
 #include <errno.h>
@@ -199,6 +200,7 @@ void task_destroy(struct task *task)
     undo_log_done(&task->undo_log);
     compressor_done(&task->compressor);
     arena_done(&task->extras);
+    task_close_codecs(task);
     window_rows_done(&task->rows);
     out_done(&task->result.sealed);
     out_done(&task->result.checkpoint);

@@ -207,6 +207,7 @@ struct task {
     struct arena extras; /* decoded headers of the records in the array */
     struct out scratch;  /* encoded headers of the record being written */
     mr_iter scans[TASK_SCANS_MAX];
+    struct task_codecs *codecs; /* see host_formats.h */
 
     struct task_spill spill;
     uint64_t remote; /* see proxy.h */

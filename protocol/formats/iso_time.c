@@ -91,6 +91,15 @@ size_t iso_time_write(int64_t ms, uint8_t to[ISO_TIME_SIZE_MAX])
     return (size_t)(at - to);
 }
 
+size_t iso_time_write_exact(struct iso_time time, uint8_t to[ISO_TIME_SIZE_MAX])
+{
+    uint8_t *at = to + iso_time_write(time.ms, to) - 1; /* at the Z */
+    if (time.ns)
+        at = time.ns % 1000 ? write_digits(at, time.ns, 6) : write_digits(at, time.ns / 1000, 3);
+    *at++ = 'Z';
+    return (size_t)(at - to);
+}
+
 /* Read exactly `count` digits and, if `next` is not 0, the character `next` after them. */
 static bool read_digits(struct bytes *text, int count, char next, int *ret)
 {

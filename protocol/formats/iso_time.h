@@ -33,6 +33,8 @@ int64_t iso_days_of(struct iso_date date);
 
 /* Write `ms` as ISO 8601 text, without a NUL, and return the length. Accepts any value. */
 size_t iso_time_write(int64_t ms, uint8_t to[ISO_TIME_SIZE_MAX]);
+/* The same, with six or nine digits after the point if the time needs them. */
+size_t iso_time_write_exact(struct iso_time time, uint8_t to[ISO_TIME_SIZE_MAX]);
 /*
  * Parse a time in the format of iso_time_write. Returns 0 or -EINVAL. Also accepts these variants:
  * - The time of day, its seconds or their fraction may be missing.

@@ -56,6 +56,7 @@ client_tests = {
   'processors/misbehaving': 300,
   'processors/process': 300,
   'processors/process_agreement': 300,
+  'processors/process_formats': 300,
   'processors/process_modules': 300,
   'processors/process_query': 300,
   'processors/process_health': 300,
@@ -89,7 +90,7 @@ client_tests = {
 }
 # These reach the code that only a real process runs: sockets, TLS, the control API, worker processes. So tools/check
 # also runs them with sanitizers, as the long level does with all tests.
-sanitized_tests = ['file_ranges', 'login', 'process', 'sql', 'sql_workers', 'tls_stores']
+sanitized_tests = ['file_ranges', 'login', 'process', 'process_formats', 'sql', 'sql_workers', 'tls_stores']
 foreach path, seconds : client_tests
   name = fs.name(path)
   test(name, python, args: files(path + '.py'), suite: name in sanitized_tests ? ['wire', 'sanitized'] : ['wire'],

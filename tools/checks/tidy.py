@@ -24,8 +24,8 @@ ORDER = {
     "protocol": ["base", "text", "kafka", "formats", "http"],
     "protocol/formats": [".", "json", "avro", "protobuf"],
     "storage": ["platform", "disk", "wal", "segment", ". log write recovery backup cleanup"],
-    "processors": ["include", "examples", "remote", "plugin", "state", "task", "loop", "sql", "loaders", "isolation",
-                   "driver", "engine"],
+    "processors": ["include", "examples", "remote", "formats", "plugin", "state", "task", "loop", "sql", "loaders",
+                   "isolation", "driver", "engine"],
     "processors/include": ["millrace"],
     "processors/state": ["disk", ".", "spill", "tables", "windows"],
     "processors/state/windows": [". spill"],
@@ -64,7 +64,7 @@ CONFINED = {
 
 # Headers that only the files of their own folder, and tests, may include.
 PRIVATE = {f"processors/task/{name}.h" for name in (
-    "task_internal", "step", "host_state", "migrate", "lookups", "spill")}
+    "task_internal", "step", "host_formats", "host_state", "migrate", "lookups", "spill")}
 
 # Calls, why they are banned, and the folders in which they are. Plugins and tests are programs of their own.
 HOUSE = ("protocol", "storage", "processors", "broker", "tools")
@@ -102,14 +102,15 @@ LOCALE_CONVERSION = re.compile(r"%[-+ #0]*(?:'|[\d*]*(?:\.[\d*]*)?(?:[lL]?[aAeEf
 
 # (rule, path or path:name) -> reason
 EXEMPT = {
+    ("arrows", "processors/include/millrace/formats.h"): "finds processor.h both here and where it is installed",
     ("globals", "processors/include/millrace/processor.h"): "MR_MODULE fills in the declarations of a plugin",
     ("calls", "protocol/base/mem.c"): "the only malloc of the house; aborts when memory runs out",
     ("calls", "protocol/base/process.c"): "opens placeholders for closed standard descriptors",
     ("calls", "protocol/base/scope.c"): "check_failed ends the process, or leaves the work of a broker in a program",
     ("globals", "protocol/base/scope.c"): "the scope of a thread: check_failed has no argument for it",
     ("globals", "protocol/text/terminal.c"): "the first error of stdout, which belongs to the process",
-    ("calls", "processors/task/host.c"): "a failed host call must not jump over the frames of a callback",
     ("calls", "processors/isolation/stall.c"): "reads /proc",
+    ("calls", "processors/task/host_guard.h"): "a failed host call must not jump over the frames of a callback",
     ("calls", "storage/platform/clock.c"): "the system clock",
     ("calls", "storage/disk/disk_posix.c"): "system calls for files",
     ("calls", "storage/disk/disk_boot.c"): "a part of it that reads /proc and /sys",

@@ -356,7 +356,8 @@ struct mr_host {
     uint32_t size, minor; /* size and minor version of the host's mr_host; see MR_HAS */
     const char *product;  /* for example "millrace 0.1.0" */
 
-    /* Returns an optional interface by its name, or NULL. None exist yet. */
+    /* Returns an optional interface by its name, or NULL. [0.3] millrace/formats.h has one, for
+     * JSON, Avro and Protobuf. */
     const void *(*ext)(mr_task *, const char *id);
 
     /* EFFECT. Writes a record to an output. Call it as often as you like. Returns 0, MR_EINVAL
@@ -630,10 +631,10 @@ typedef struct {
     int64_t offset_ms;
 } mr_win_decl;
 
-enum { MR_STR = 1, MR_INT = 2, MR_BOOL = 3, MR_DURATION = 5, MR_SIZE = 6 };
+enum { MR_STR = 1, MR_INT = 2, MR_BOOL = 3, MR_DURATION = 5, MR_SIZE = 6, MR_FORMAT = 7 };
 /* The text of an MR_DURATION is, for example, 250 (ms), 250ms, 10s, 5m, 2h or 1d; conf_int
  * returns it in ms. The text of an MR_SIZE is, for example, 65536, 64k, 16m or 1g;
- * conf_int returns it in bytes. */
+ * conf_int returns it in bytes. [0.3] For MR_FORMAT, see millrace/formats.h. */
 typedef struct {
     uint32_t size;
     uint16_t type;

@@ -6,8 +6,6 @@
  */
 #include "processors/sql/rows/typed.h"
 
-#include <stdio.h>
-
 #include "processors/sql/language/decimal.h"
 #include "processors/sql/language/nested.h"
 #include "processors/sql/language/words.h"
@@ -88,11 +86,8 @@ static enum outcome take_timestamp(const struct sql_typing *typing, const struct
             ret, value_int((int64_t)((sql_wide)time.ms * per_ms + time.ns * per_ms / 1000000)));
     if (type.kind != SQL_VARCHAR || !time.ns || typing->dialect_7)
         return INDIRECT;
-    char *text = sql_scratch_alloc(typing->scratch, ISO_TIME_SIZE_MAX + 20);
-    size_t len = iso_time_write(time.ms, (uint8_t *)text) - 1; /* without the Z */
-    bool micros = time.ns % 1000 == 0;
-    len += (size_t)snprintf(text + len, 20, "%0*dZ", micros ? 3 : 6, time.ns / (micros ? 1000 : 1));
-    return give(ret, value_text(text, len));
+    void *text = sql_scratch_alloc(typing->scratch, ISO_TIME_SIZE_MAX);
+    return give(ret, value_text(text, iso_time_write_exact(time, text)));
 }
 
 /* Convert google.type.Date. One whose year, month or day is 0, for "any", does not fit. */

@@ -91,17 +91,27 @@ static bool add_token(struct json_scan *scan, struct bytes text, bool escaped)
     }
 }
 
+int json_values_read_again(struct bytes text, struct json_values *values)
+{
+    struct json_reader reader = { .scan.token = add_token,
+        .into = { .values = values->values, .capacity = values->capacity },
+        .strings_size = text.len };
+    mem_free(values->strings);
+    bool valid = text.len && text.len <= FORMATS_LEN_MAX && bytes_utf8(text) &&
+                 json_scan(text, JSON_DEPTH_MAX, &reader.scan).data;
+    *values = reader.into;
+    return valid ? 0 : reader.no_memory ? -ENOMEM : -EBADMSG;
+}
+
 int json_values_read(struct bytes text, struct json_values *ret)
 {
-    struct json_reader reader = { .scan.token = add_token, .strings_size = text.len };
-    if (!text.len || text.len > FORMATS_LEN_MAX || !bytes_utf8(text))
-        return -EBADMSG;
-    if (!json_scan(text, JSON_DEPTH_MAX, &reader.scan).data) {
-        json_values_done(&reader.into);
-        return reader.no_memory ? -ENOMEM : -EBADMSG;
-    }
-    *ret = reader.into;
-    return 0;
+    struct json_values values = { 0 };
+    int status = json_values_read_again(text, &values);
+    if (status)
+        json_values_done(&values);
+    else
+        *ret = values;
+    return status;
 }
 
 const struct json_value *json_member(const struct json_value *object, const char *name)

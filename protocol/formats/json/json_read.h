@@ -42,6 +42,9 @@ struct json_values {
 /* Parse a JSON text. The values point into `text`. Free them with json_values_done. Returns 0,
  * -ENOMEM, or -EBADMSG if the text is not valid JSON, is not UTF-8 or exceeds a limit. */
 int json_values_read(struct bytes text, struct json_values *ret) MUST_CHECK;
+/* Like json_values_read, but reuse the memory of `values`, which is zero at first. Call
+ * json_values_done also after an error. */
+int json_values_read_again(struct bytes text, struct json_values *values) MUST_CHECK;
 void json_values_done(struct json_values *values);
 
 /* Return the value that follows this one and its contents, or the end of their container. */

@@ -1,4 +1,4 @@
-"""pypi.py - a virtual environment in the build directory with pytest, DuckDB and the Kafka clients of PyPI."""
+"""pypi.py - a virtual environment in the build directory with pytest, DuckDB, Avro, Protobuf and Kafka clients."""
 
 import fcntl
 import sys
@@ -6,6 +6,7 @@ import sys
 import harness
 
 PACKAGES = ["confluent-kafka==2.16.1", "kafka-python==3.0.12", "aiokafka==0.14.0", "pytest==9.2.0", "duckdb==1.5.5"]
+PACKAGES += ["fastavro==1.14.0", "protobuf==7.37.1"]
 PACKAGES += ["duckdb-extension-tpch==1.5.5"] * harness.LONG
 VENV = harness.BUILD / ("wire-venv-long" if harness.LONG else "wire-venv")
 

@@ -131,6 +131,10 @@ TEST(module, checks_versions_and_sizes)
     m.module.size += 8; /* valid: the struct is longer, but the additional members are zero */
     accepted();
     make();
+    m.exts[0] = "millrace.formats";
+    m.module.needs_ext = m.exts;
+    accepted();
+    make();
     m.exts[0] = "mr.async/1";
     m.module.needs_ext = m.exts;
     refused("needs the extension 'mr.async/1'");
