@@ -9,6 +9,7 @@ template_files = {
   'NAME.c': 'template/processor.c',
   'Makefile': 'template/Makefile',
   'README.md': 'template/README.md',
+  'include/millrace/formats.h': '../processors/include/millrace/formats.h',
   'include/millrace/processor.h': '../processors/include/millrace/processor.h',
 }
 template_arguments = []

@@ -192,12 +192,26 @@ def test_the_template_builds_anywhere_and_exports_one_function():
         assert compilers()
 
 
+def test_the_template_links_libraries_and_reads_fields():
+    with tempfile.TemporaryDirectory() as directory:
+        root = pathlib.Path(directory)
+        new(root, "p")
+        with open(root / "made/p.c", "a") as source:
+            source.write("#include <math.h>\n__attribute__((used)) static double f(double x) { return exp(x); }\n")
+        harness.run(["make", "-C", root / "made", "CFLAGS=-O0", "LDLIBS=-lm"])
+        lines = "".join(json.dumps({"value": value}) + "\n" for value in ['{"a":{"b":"x"}}', "{}", '{"a":{"b":"x"}}'])
+        done = harness.millrace("process", "test", root / "made/p.so", "-", "-q", "-c", "field=a.b", input=lines)
+        found = [(record["topic"], record["key"], record["value"]) for record in harness.json_lines(done.stdout)]
+        assert found == [("p-output", "x", "1"), ("p.dead", None, "{}"), ("p-output", "x", "2")], found
+
+
 def test_the_template_has_its_name_everywhere():
     with tempfile.TemporaryDirectory() as directory:
         root = pathlib.Path(directory)
         new(root)
         files = sorted(path.relative_to(root / "made").as_posix() for path in (root / "made").rglob("*.*"))
-        assert files == ["README.md", "include/millrace/processor.h", "word_count-2.c"], files
+        assert files == ["README.md", "include/millrace/formats.h", "include/millrace/processor.h",
+                         "word_count-2.c"], files
         for path in (root / "made").rglob("*"):
             assert path.is_dir() or "@NAME@" not in path.read_text(), path
         header = (root / "made/include/millrace/processor.h").read_bytes()
