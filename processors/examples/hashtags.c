@@ -4,7 +4,8 @@
  *
  * Input   `posts`: values are JSON lines or plain text. A tag is #[0-9A-Za-z_\x80-\xff]{1,100};
  *         longer ones are skipped, and A-Z count as a-z. The time of a post is the timestamp of its
- *         record.
+ *         record. The whole value is searched as it is. With the setting `field`, only that text
+ *         is, with its escapes decoded; `format` can then also be avro or protobuf.
  * Output  `trending`, one partition: up to ten records for each closed window, rank 1 first:
  *         key    the window's end and the rank, "1700000010000/1"
  *         value  {"window_start":1699999950000,"window_end":1700000010000,"rank":1,"tag":"#x",
@@ -14,10 +15,9 @@
  *         With the setting window.hop.emit=changes, lists of open windows come, too. Their values
  *         end with "final":false.
  */
-#include <millrace/processor.h>
+#include "fields.h"
 
 #include <stdio.h>
-#include <string.h>
 
 enum { TAG_MAX = 100 };
 
@@ -29,20 +29,39 @@ static char letter(char c)
     return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '_' || (c & 0x80) ? c : 0;
 }
 
+static inline void count_tags(mr_task *t, mr_buf text)
+{
+    const char *at = text.p, *end = text.n ? at + text.n : at;
+    while (at < end && (at = (const char *)memchr(at, '#', (size_t)(end - at)))) {
+        char tag[1 + TAG_MAX] = "#", c;
+        size_t n = 1;
+        for (++at; at < end && (c = letter(*at)); at++, n++)
+            if (n <= TAG_MAX)
+                tag[n] = c;
+        if (n > 1 && n <= 1 + TAG_MAX)
+            mr_win_add(t, 0, mr_bytes(tag, n), 1);
+    }
+}
+
+static int read_posts(mr_task *t, mr_batch *b, mr_buf path)
+{
+    mr_codec *posts = mr_codec_of(t, "format");
+    for (const mr_rec *r; (r = mr_next(b));) {
+        mr_buf text = r->value;
+        if (get_text(posts, path, &text))
+            return mr_reject(t);
+        count_tags(t, text);
+    }
+    return MR_OK;
+}
+
 static int batch(mr_task *t, mr_batch *b) MR_CB
 {
-    for (const mr_rec *r; (r = mr_next(b));) {
-        const char *at = r->value.p, *end = r->value.n ? at + r->value.n : at;
-        while (at < end && (at = (const char *)memchr(at, '#', (size_t)(end - at)))) {
-            char tag[1 + TAG_MAX] = "#", c;
-            size_t n = 1;
-            for (++at; at < end && (c = letter(*at)); at++, n++)
-                if (n <= TAG_MAX)
-                    tag[n] = c;
-            if (n > 1 && n <= 1 + TAG_MAX)
-                mr_win_add(t, 0, mr_bytes(tag, n), 1);
-        }
-    }
+    mr_buf path = t->h->conf_str(t, "field");
+    if (path.n)
+        return read_posts(t, b, path);
+    for (const mr_rec *r; (r = mr_next(b));)
+        count_tags(t, r->value);
     return MR_OK;
 }
 
@@ -67,6 +86,7 @@ MR_MODULE("hashtags", "1", "Apache-2.0")
     mr_processor *p =
         mr_new(m, "hashtags", "posts to trending tags: top 10 of 60 s, every 10 s", batch);
     p->flags = MR_P_ONE_TASK; /* one list for all partitions */
+    p->create = check_text;
     p->window = window;
     mr_input(p, 0, MR_IN_STREAM, "posts");
     mr_output(p, 0, 0, "trending")->partitions = 1;
@@ -76,4 +96,5 @@ MR_MODULE("hashtags", "1", "Apache-2.0")
     hop->grace_ms = 2000;
     hop->top = 10;
     mr_store(p, 0, MR_STORE_WINDOW_COUNT, "counts")->version = 1;
+    declare_text(p);
 }

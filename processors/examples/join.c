@@ -3,37 +3,45 @@
  *
  * Both are keyed by order id. An order for which no payment comes goes to `unpaid`, so this is a
  * left join. Without the timer it is an inner join; for a full outer join, set the timer for
- * payments, too.
+ * payments, too. The settings name the formats of the topics; by default all are JSON.
  */
-#include <millrace/processor.h>
-
-#include <stdio.h>
+#include <millrace/formats.h>
 
 enum { ORDERS, PAYMENTS }; /* inputs; each is kept in the store of the same index */
 enum { PAID, UNPAID };     /* outputs */
 static const int64_t WITHIN = 3600000;
 
-static int write_paid(mr_task *t, mr_buf key, mr_buf order, mr_buf payment)
+/* Decode an order or a payment to JSON. Returns like mr_field. */
+static int to_json(mr_codec *codec, mr_buf value, mr_buf *ret)
 {
-    char out[4096];
-    int n = snprintf(out, sizeof(out), "{\"order\":%.*s,\"payment\":%.*s}", (int)order.n, order.p,
-        (int)payment.n, payment.p);
-    return n < (int)sizeof(out) ? mr_emit(t, PAID, key, mr_bytes(out, (size_t)n)) : MR_ELIMIT;
+    mr_value record;
+    int status = mr_read(codec, value, &record);
+    return status ? status : mr_json(record, "", ret);
 }
 
 static int batch(mr_task *t, mr_batch *b) MR_CB
 {
+    mr_codec *in[] = { mr_codec_of(t, "orders.format"), mr_codec_of(t, "payments.format") };
+    mr_codec *out = mr_codec_of(t, "paid.format");
     for (const mr_rec *r; (r = mr_next(b));) {
         mr_row other;
+        mr_buf json[2], paid;
         int64_t now = t->h->current_time(t), watermark = t->h->watermark(t);
+        if (to_json(in[r->input], r->value, &json[r->input]))
+            return mr_reject(t);
         mr_put(t, r->input, r->key, r->value);
         mr_iter *near = mr_near(t, !r->input, r->key, now, WITHIN);
         while (t->h->next(t, near, &other)) {
             if (r->input == PAYMENTS && other.win_start + WITHIN < watermark)
                 continue; /* a late payment: the order was reported as unpaid */
-            if (write_paid(t, r->key, r->input == ORDERS ? r->value : other.value,
-                    r->input == ORDERS ? other.value : r->value))
-                return t->h->fail(t, MR_DEAD, "the order and its payment are too long");
+            if (to_json(in[!r->input], other.value, &json[!r->input]))
+                return mr_reject(t);
+            mr_begin(out);
+            mr_write_json(out, "order", json[ORDERS]);
+            mr_write_json(out, "payment", json[PAYMENTS]);
+            if (mr_finish(out, &paid))
+                return mr_reject(t);
+            mr_emit(t, PAID, r->key, paid);
         }
         if (r->input == ORDERS)
             mr_timer_at(t, r->key, now, now + WITHIN + 1);
@@ -64,4 +72,7 @@ MR_MODULE("join", "1", "Apache-2.0")
     mr_output(p, UNPAID, 0, "unpaid");
     mr_store(p, ORDERS, MR_STORE_TIMED, "orders")->ttl_ms = 2 * WITHIN + 2;
     mr_store(p, PAYMENTS, MR_STORE_TIMED, "payments")->ttl_ms = 2 * WITHIN + 2;
+    mr_conf(p, 0, MR_FORMAT, "orders.format")->dflt = "json";
+    mr_conf(p, 1, MR_FORMAT, "payments.format")->dflt = "json";
+    mr_conf(p, 2, MR_FORMAT, "paid.format")->dflt = "json";
 }

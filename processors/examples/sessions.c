@@ -1,8 +1,6 @@
 /* sessions.c - groups the clicks of each user into sessions. A session ends after 30 s without a
  * click. Clicks that come too late for their session go to `late-clicks`. */
-#include <millrace/processor.h>
-
-#include <stdio.h>
+#include <millrace/formats.h>
 
 enum { SESSIONS, LATE }; /* outputs */
 
@@ -16,11 +14,16 @@ static int batch(mr_task *t, mr_batch *b) MR_CB
 
 static int window(mr_task *t, const mr_window *w, mr_rows *rows) MR_CB
 {
+    mr_codec *out = mr_codec_of(t, "sessions.format");
     for (const mr_row *r; (r = mr_next_row(rows));) {
-        char text[128];
-        int n = snprintf(text, sizeof(text), "{\"start\":%lld,\"ms\":%lld,\"clicks\":%lld}",
-            (long long)w->start, (long long)(w->end - 1 - w->start), (long long)r->num);
-        mr_emit(t, SESSIONS, r->key, mr_bytes(text, (size_t)n));
+        mr_buf session;
+        mr_begin(out);
+        mr_write_int(out, "start", w->start);
+        mr_write_int(out, "ms", w->end - 1 - w->start);
+        mr_write_int(out, "clicks", r->num);
+        if (mr_finish(out, &session))
+            return mr_reject(t);
+        mr_emit(t, SESSIONS, r->key, session);
     }
     return MR_OK;
 }
@@ -37,4 +40,5 @@ MR_MODULE("sessions", "1", "Apache-2.0")
     gap->size_ms = 30000;
     gap->grace_ms = 5000;
     mr_store(p, 0, MR_STORE_WINDOW_COUNT, "clicks");
+    mr_conf(p, 0, MR_FORMAT, "sessions.format")->dflt = "json";
 }

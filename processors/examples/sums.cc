@@ -1,5 +1,7 @@
-// sums.cc - C++17: adds up numbers for each key and minute. What std::stod throws for a value that is
-// no number makes the record a dead letter.
+// sums.cc - C++17: adds up numbers for each key and minute. A value is one number: see fields.h.
+// `guard` keeps exceptions, such as those of std::string, from leaving a callback.
+#include "fields.h"
+
 #include <millrace/processor.hpp>
 
 #include <algorithm>
@@ -13,8 +15,11 @@ struct sum {
 
 static int batch(mr_task *t, mr_batch *b)
 {
+    fields in = fields_of(t);
     for (const mr_rec &r : records(b)) {
-        double x = std::stod(std::string(view(r.value)));
+        double x = 0;
+        if (int verdict = read_point(&in, r.value, &x, 1); verdict != MR_OK)
+            return verdict;
         mr_win_merge(t, 0, r.key, bytes_of(sum{ x, x }));
     }
     return MR_OK;
@@ -41,9 +46,12 @@ static int window(mr_task *t, const mr_window *, mr_rows *all)
 MR_MODULE("sums", "1", "Apache-2.0")
 {
     mr_processor *p = mr_new(m, "sums", "sum and minimum of each minute", guard<batch>);
+    p->flags = MR_P_DEAD; // for numbers without a key
+    p->create = check_fields;
     p->window = guard<window>;
     mr_input(p, 0, MR_IN_STREAM, "numbers");
     mr_output(p, 0, 0, "sums");
     mr_win(p, 0, MR_WIN_TUMBLE, "minute")->size_ms = 60000;
     mr_store(p, 0, MR_STORE_WINDOW, "sums")->merge = merge;
+    declare_fields(p, "the path of the number; empty: plain text");
 }

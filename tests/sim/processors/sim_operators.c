@@ -77,8 +77,9 @@ static void make_value(struct random *random, const char *topic, char to[TEXT_SI
     if (strcmp(topic, "readings") == 0)
         (void)snprintf(to, TEXT_SIZE, random_chance(random, 1, 40) ? "none" : "%d",
             (int)random_between(random, 90, random_chance(random, 1, 20) ? 300 : 110));
-    else
-        (void)snprintf(to, TEXT_SIZE, "%s %s %s", words[random_below(random, ARRAY_COUNT(words))],
+    else /* `join` needs JSON */
+        (void)snprintf(to, TEXT_SIZE, "\"%s %s %s\"",
+            words[random_below(random, ARRAY_COUNT(words))],
             words[random_below(random, ARRAY_COUNT(words))],
             words[random_below(random, ARRAY_COUNT(words))]);
 }

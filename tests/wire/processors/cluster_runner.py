@@ -265,7 +265,7 @@ def test_global_tables_and_dead_letters():
     with Copy(job):
         assert sorted(job.results(9)) == [f'o{i}={{"order":{{"customer": "c{i}"}},"customer":{i}}}' for i in range(9)]
         dead = harness.wait_until(lambda: job.read(f"{job.name}.dead"), what="a dead letter")
-        assert len(dead) == 1 and "the order has no customer" in json.dumps(dead[0]["headers"]), dead
+        assert len(dead) == 1 and "the field 'customer' is missing" in json.dumps(dead[0]["headers"]), dead
 
 
 def before_a_silence(scenario):

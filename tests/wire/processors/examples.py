@@ -33,6 +33,22 @@ def test_hashtags() -> None:
     assert [(row["rank"], row["tag"], row["count"]) for row in rows] == [(1, "#one", 2), (2, "#two", 1)], rows
 
 
+def configs(**settings: object) -> list[str]:
+    return [word for key, value in settings.items() for word in ("-c", f"{key.replace('_', '.')}={value}")]
+
+
+def test_hashtags_of_a_field() -> None:
+    posts = values(json.dumps({"url": "x#top", "text": "a\n#café"}), '{"text":null}', "#plain")
+    found = run("hashtags", posts, *configs(field="text", window_hop_step_ms="60s"))
+    assert [json.loads(value)["tag"] for _, value in found["trending"]] == ["#café"], found
+    assert found["hashtags.dead"] == [(None, "#plain")], found
+
+
+def test_words_beyond_ascii() -> None:
+    found = run("wordcount", values(json.dumps({"line": "\ufeff“Café”—naïve\u00a0café😀x\ny"})), "-c", "field=line")
+    assert dict(found["word-counts"]) == {"café": "2", "naïve": "1", "x": "1", "y": "1"}, found
+
+
 def test_wordcount() -> None:
     found = run("wordcount", values("The cat and the dog", "the end, a dog"), "--partitions", "3")
     assert dict(found["word-counts"]) == {"the": "3", "dog": "2", "cat": "1", "and": "1", "end": "1", "a": "1"}, found
@@ -79,6 +95,36 @@ def test_enrich() -> None:
     assert cities == {"o1": {"city": "Oslo"}, "o2": None, "o3": {"city": "Rome"}, "o4": {"city": "Oslo"}}, found
 
 
+def test_enrich_and_join_read_real_json() -> None:
+    order = json.dumps({"gift": {"customer": "bob"}, "note": "x" * 5000, "customer": "é"}, indent=1)
+    orders = (order, '{"customer":7}', '{"customer":7')
+    found = run("enrich", [*({"topic": "customers", "key": key, "value": '"C"'} for key in ("é", "7")),
+                           *({"topic": "orders", "value": text} for text in orders)])
+    assert [json.loads(value) for _, value in found["orders-enriched"]] == [
+        {"order": json.loads(order), "customer": "C"}, {"order": {"customer": 7}, "customer": "C"}], found
+    assert found["enrich.dead"] == [(None, '{"customer":7')], found
+    found = run("join", [{"topic": topic, "key": "o", "value": value} for topic, value in (
+        ("orders", "no JSON"), ("orders", order), ("payments", "\2"))], *configs(payments_format='avro schema="int"'))
+    assert found == {"join.dead": [("o", "no JSON")], "paid": [("o", f'{{"order":{order},"payment":1}}')]}, found
+
+
+def test_what_is_not_a_number_is_rejected() -> None:
+    for example, start in (("anomaly", ""), ("sums", ""), ("kmeans", "1 "), ("regression", "1 "), ("pagerank", "a b ")):
+        bad = [start + text for text in ("nan", "inf", "1e200", "1,5", "20C", "1 2", "1\0")] + [""]
+        found = run(example, [{"key": "k", "value": text} for text in [start + "+.5\r\n", *bad]])
+        assert [value for _, value in found[f"{example}.dead"]] == bad, (example, found)
+
+
+def test_wrong_settings_are_refused() -> None:
+    for example, setting, message in (
+            ("kmeans", "clusters=0", "clusters must be"), ("pagerank", "damping=1", "damping must be"),
+            ("anomaly", "deviations=x", "deviations must be"), ("regression", "delimiter=ab", "one character"),
+            ("hashtags", 'format=avro schema="string"', "must name the fields")):
+        done = harness.millrace("process", "test", EXAMPLES / f"{example}.so", "-", "-c", setting, input="",
+                                check=False)
+        assert done.returncode == 1 and message in done.stderr.decode(), done
+
+
 def test_anomaly() -> None:
     found = run("anomaly", [{"key": "s", "value": str(20 + number % 3)} for number in range(30)]
                 + [{"key": "s", "value": "30"}, {"key": "s", "value": "warm"}])
@@ -92,6 +138,21 @@ def test_kmeans() -> None:
     found = run("kmeans", values(*points))
     centres = sorted(tuple(round(float(x)) // 5 for x in text.split()) for _, text in found["centres"])
     assert centres == [(0, 0), (0, 2), (2, 0), (2, 2)] and len(found["clusters"]) == len(points), centres
+
+
+def test_kmeans_of_fields() -> None:
+    points = [{"x": 100 * (number % 12), "rest": [number // 12] * 40} for number in range(24)]
+    found = run("kmeans", values(*map(json.dumps, points), '{"x":"1"}'),
+                *configs(clusters=12, dimensions=41, fields="x,rest"))
+    assert [key for key, _ in found["clusters"]] == [str(number % 12) for number in range(24)], found
+    assert found["centres"][11] == ("11", "1100" + " 0.50025" * 40) and len(found["kmeans.dead"]) == 1, found
+    assert run("kmeans", values("1, 2"), "-c", "delimiter=,")["centres"] == [("0", "1 2")]
+
+
+def test_regression_with_many_features() -> None:
+    found = run("regression", values("1 2", "101" + " 1.00000" * 100), "-c", "features=100")
+    assert [text for _, text in found["model"]] == ["1"] * 101 and found["regression.dead"] == [(None, "1 2")], found
+    assert list(run("regression", values("2 1"), "-c", "logistic=true")) == ["regression.dead"]
 
 
 def samples(count: int, logistic: bool) -> list[dict[str, object]]:
@@ -115,6 +176,41 @@ def test_components() -> None:
     found = run("components", values("b a", "c b", "x y", "a c", "bad"))
     assert found["components"] == [("a", "a"), ("b", "a"), ("c", "a"), ("x", "x"), ("y", "x")], found
     assert found["components.dead"] == [(None, "bad")], found
+
+
+def random_edges(nodes: int, count: int) -> list[tuple[str, str, int]]:
+    choice = random.Random(3)
+    return [(f"n {choice.randrange(nodes)}", f"n {choice.randrange(nodes)}", choice.randrange(4)) for _ in range(count)]
+
+
+def test_components_of_a_random_graph() -> None:
+    edges = random_edges(1800, 1000)  # more nodes than one call of `timer` writes
+    groups = {node: {node} for edge in edges for node in edge[:2]}
+    for a, b, _ in edges:
+        groups.update(dict.fromkeys(both := groups[a] | groups[b], both))
+    found = run("components", values(*(f"{a},{b},{weight}" for a, b, weight in edges)), "-c", "delimiter=,")
+    assert found == {"components": sorted((node, min(group)) for node, group in groups.items())}
+
+
+def test_components_stay_shallow() -> None:
+    """Names that fall along a path would make a chain of parents, if the smallest name were the root."""
+    path = "".join(json.dumps({"value": f"{number:03}\t{number - 1:03}"}) + "\n" for number in range(256, 0, -1))
+    rows = harness.json_lines(harness.millrace("process", "test", EXAMPLES / "components.so", "-", "-q", "--state",
+                                               input=path).stdout)
+    assert [row["value"] for row in rows if "topic" in row] == ["000"] * 257
+    assert len({row["value"] for row in rows if row.get("store") == "parents"}) == 1
+
+
+def test_pagerank_is_the_fixed_point() -> None:
+    edges = random_edges(40, 90)
+    found = run("pagerank", values(*map(json.dumps, edges)), *configs(fields="[0],[1],[2]", damping=0.95))
+    ranks = {node: float(text) for node, text in found["ranks"]}
+    weights = {(a, b): weight for a, b, weight in edges}
+    out = {node: sum(weight for (a, _), weight in weights.items() if a == node) for edge in weights for node in edge}
+    shared = (0.05 + 0.95 * sum(ranks[node] for node in out if not out[node])) / len(out)
+    for node in out:
+        passed = sum(ranks[a] * weight / out[a] for (a, b), weight in weights.items() if b == node and weight)
+        assert math.isclose(ranks[node], shared + 0.95 * passed, rel_tol=2e-5), node
 
 
 def test_pagerank() -> None:
