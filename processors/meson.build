@@ -173,6 +173,10 @@ processors_dep = declare_dependency(link_with: processors_lib, include_directori
 # The examples; `ninja -C build processors/hashtags.so` builds one. -z defs proves that a plugin needs no symbol of its
 # host; it cannot be had together with some sanitizers, which the host brings.
 plugin_link_args = get_option('b_lundef') ? ['-Wl,-z,defs'] : []
+installs_examples = not meson.is_subproject()
+if installs_examples
+  install_subdir('examples', install_dir: get_option('datadir') / 'millrace')
+endif
 example_modules = []
 foreach example : ['anomaly.c', 'components.c', 'dedup.c', 'enrich.c', 'hashtags.c', 'join.c', 'kmeans.c', 'pagerank.c',
     'regression.c', 'sessions.c', 'sums.cc', 'wordcount.c']
@@ -181,7 +185,8 @@ foreach example : ['anomaly.c', 'components.c', 'dedup.c', 'enrich.c', 'hashtags
     module = shared_module(name, 'examples' / example, name_prefix: '', include_directories: processor_include,
       gnu_symbol_visibility: 'hidden', link_args: plugin_link_args, dependencies: math_dep,
       override_options: example.endswith('.cc') ? ['cpp_std=c++17'] : [],
-      build_by_default: false,
+      build_by_default: installs_examples, install: installs_examples,
+      install_dir: get_option('prefix') / 'lib/millrace/examples',
       cpp_args: ['-fno-sanitize=undefined']) # millrace is a C program: it lacks the C++ part of this sanitizer
     set_variable(name, module)
     example_modules += module

@@ -1,7 +1,7 @@
 # What `meson install` adds to the man page and the headers. No installed file contains its own path, so the tree can be
 # moved to another prefix.
 share = get_option('datadir')
-installed_programs = [millrace_exe, millrace_client_exe, millrace_library, millrace_archive]
+installed_programs = [millrace_exe, millrace_client_exe, millrace_library, millrace_archive] + example_modules
 
 # The completions are made from `millrace --help`, so the program must run on this machine.
 if not meson.is_cross_build()

@@ -42,6 +42,14 @@ def assert_has_manual(prefix: pathlib.Path) -> None:
     assert installed == files, installed ^ files
 
 
+def assert_has_examples(prefix: pathlib.Path) -> None:
+    """Check that the example processors are installed below a prefix: all sources, and those in C also built."""
+    files = {path.name for path in (harness.ROOT / "processors" / "examples").iterdir()}
+    assert {path.name for path in (prefix / "share" / "millrace" / "examples").iterdir()} == files
+    built = {path.name for path in (prefix / "lib" / "millrace" / "examples").iterdir()}
+    assert built >= {name[:-2] + ".so" for name in files if name.endswith(".c")}, built
+
+
 def with_dependencies(packages: list[str]) -> list[str]:
     """Return the packages, the essential ones, and all that they depend on."""
     rows = harness.run(["dpkg-query", "-W", "-f",

@@ -84,6 +84,7 @@ def test_install_upgrade_remove_purge() -> None:
         assert (root.path / ENABLED).is_symlink(), "the service is not enabled"
         assert (root.path / "usr/lib/systemd/system/millrace-processor@.service").exists()
         roots.assert_has_manual(root.path / "usr")
+        roots.assert_has_examples(root.path / "usr")
         broker = roots.Installed(root, f"/usr/bin/{program}", *words, user="millrace")
         with broker:
             config = root.path / CONFIG

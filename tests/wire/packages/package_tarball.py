@@ -31,6 +31,7 @@ def test_it_needs_only_glibc() -> None:
         top = unpack(root)
         assert "glibc" in (root.path / top[1:] / "README").read_text()
         roots.assert_has_manual(root.path / top[1:])
+        roots.assert_has_examples(root.path / top[1:])
         with roots.Installed(root, f"{top}/bin/millrace", "serve") as broker:
             broker.words += ("--set", f"listeners=PLAINTEXT://{broker.bootstrap}")
             broker.start()
