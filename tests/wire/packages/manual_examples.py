@@ -143,6 +143,11 @@ def test_first_processor():
         follow(terminal, MANUAL / "first-processor.md")
 
 
+def test_processor_formats():
+    with Terminal() as terminal:
+        follow(terminal, MANUAL / "processor-formats.md")
+
+
 def test_sql_reference():
     with Terminal() as terminal:
         terminal.start_broker()
