@@ -24,17 +24,19 @@ enum { TAG_MAX = 100 };
 /* Return the character in lower case, or 0 if it cannot be part of a tag. */
 static char letter(char c)
 {
-    if (c >= 'A' && c <= 'Z')
-        return (char)(c - 'A' + 'a');
-    return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '_' || (c & 0x80) ? c : 0;
+    char lower = (char)(c | 0x20);
+    if (lower >= 'a' && lower <= 'z')
+        return lower;
+    return (c >= '0' && c <= '9') || c == '_' || (c & 0x80) ? c : 0;
 }
 
 static inline void count_tags(mr_task *t, mr_buf text)
 {
     const char *at = text.p, *end = text.n ? at + text.n : at;
     while (at < end && (at = (const char *)memchr(at, '#', (size_t)(end - at)))) {
-        char tag[1 + TAG_MAX] = "#", c;
+        char tag[1 + TAG_MAX], c;
         size_t n = 1;
+        tag[0] = '#';
         for (++at; at < end && (c = letter(*at)); at++, n++)
             if (n <= TAG_MAX)
                 tag[n] = c;
