@@ -41,6 +41,9 @@ static void disable(struct task *task, const char *why)
 {
     task->spill.enabled = false;
     task->spill.why_disabled = mem_strdup(why);
+    char *line = mem_printf("its state can't move to disk: %s", why);
+    task_host.log(&task->handle, MR_LOG_WARNING, line);
+    mem_free(line);
 }
 
 void task_use_disk(struct task *task, const struct task_disk *disk)
@@ -150,9 +153,15 @@ static bool must_ask(struct task *task)
     return task->spill.asks;
 }
 
+static void show_progress(void *task)
+{
+    task_progress(task);
+}
+
 static void open_files(struct task *task)
 {
     task->spill.state = disk_state_open(task->spill.path, task_memory(task) / 8 * 3);
+    disk_state_watch(task->spill.state, show_progress, task);
 }
 
 static void close_files(struct task *task)

@@ -31,6 +31,8 @@ struct disk_state {
     struct out key;    /* the key that is being read */
     struct out label;  /* data NULL: none */
     uint64_t size;
+    void (*progress)(void *context); /* see disk_state_watch; or NULL */
+    void *context;
     int error;
     char error_text[DISK_ERROR_SIZE];
 };

@@ -18,7 +18,7 @@
 #include "protocol/text/c_locale.h"
 
 /* Each table file of level 0 makes reads slower. At this number a commit waits for compaction, but
- * not so long that its worker would seem to hang. */
+ * not for ever. */
 enum { LEVEL_0_FILES_MAX = 16, COMPACTION_PAUSES = 2000 };
 
 /* Universal compaction writes least. Filters and indexes are split into blocks that live in the
@@ -157,7 +157,20 @@ void disk_state_close(struct disk_state *state)
 
 /* ---- committing ------------------------------------------------------------------------------ */
 
+void disk_state_watch(struct disk_state *state, void (*progress)(void *context), void *context)
+{
+    state->progress = progress;
+    state->context = context;
+}
+
+static void note_progress(const struct disk_state *state)
+{
+    if (state->progress)
+        state->progress(state->context);
+}
+
 struct table_file {
+    const struct disk_state *state;
     const struct rocksdb_library *library;
     rocksdb_sstfilewriter_t *writer;
     char *message;
@@ -166,6 +179,7 @@ struct table_file {
 static bool write_entry(void *context, struct bytes key, struct bytes value)
 {
     struct table_file *file = context;
+    note_progress(file->state);
     if (value.data)
         file->library->rocksdb_sstfilewriter_put(file->writer, (const char *)key.data, key.len,
             (const char *)value.data, value.len, &file->message);
@@ -181,7 +195,7 @@ static bool write_table_file(struct disk_state *state, const char *path)
 {
     const struct rocksdb_library *library = &state->library;
     rocksdb_envoptions_t *options = library->rocksdb_envoptions_create();
-    struct table_file file = { library,
+    struct table_file file = { state, library,
         library->rocksdb_sstfilewriter_create(options, state->options), NULL };
     library->rocksdb_sstfilewriter_open(file.writer, path, &file.message);
     if (!file.message)
@@ -229,8 +243,10 @@ int disk_state_commit(struct disk_state *state, struct bytes label)
     CHECK(list_empty(&state->cursors));
     label = bytes_or_empty(label);
     write_buffer_add(&state->writes, DISK_PREFIX_OWN, bytes_of("", 0), label);
-    for (int i = 0; i < COMPACTION_PAUSES && !state->error && compaction_is_behind(state); i++)
+    for (int i = 0; i < COMPACTION_PAUSES && !state->error && compaction_is_behind(state); i++) {
+        note_progress(state);
         disk_files_pause();
+    }
     char *path = mem_printf("%s/next", state->path);
     /* After a crash it can be a second name of a file in use, which must not be overwritten. */
     bool written = !state->error && !disk_files_remove(path) && write_table_file(state, path);

@@ -24,6 +24,8 @@ struct disk_map *disk_state_map(struct disk_state *state, uint16_t number);
 /* Apply the writes to all maps since the last commit, and store `label` with them. After a crash or
  * a power cut the files have all of a commit or nothing of it. Returns disk_state_error. */
 int disk_state_commit(struct disk_state *state, struct bytes label) MUST_CHECK;
+/* Let disk_state_commit, which can take long, call `progress` whenever it advances. */
+void disk_state_watch(struct disk_state *state, void (*progress)(void *context), void *context);
 /* Return the label of the last commit; its data is NULL if there was none. It is valid until the
  * next commit. */
 struct bytes disk_state_label(const struct disk_state *state);
