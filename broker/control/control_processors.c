@@ -1,6 +1,7 @@
 /* control_processors.c - requests of the control API that list, load and move processors. */
 #include <errno.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "broker/control/routes.h"
 #include "processors/engine/processors.h"
@@ -89,6 +90,16 @@ static json_t *warnings_as_json(const struct processors_info *info)
     return array;
 }
 
+static json_t *usage_as_json(const struct state_usage *usage)
+{
+    if (!usage->limit)
+        return json_null();
+    return json_pack("{s:I, s:I, s:s, s:I, s:I, s:I}", "memory_bytes", (json_int_t)usage->memory,
+        "disk_bytes", (json_int_t)usage->disk, "limit", usage->limit, "limit_bytes",
+        (json_int_t)usage->max, "used_bytes", (json_int_t)usage->used, "used_percent",
+        (json_int_t)state_usage_percent(usage));
+}
+
 static bool add_processor(void *context, const struct processors_info *info)
 {
     json_t *one = json_pack("{s:o, s:o, s:s, s:o, s:o, s:o, s:o, s:o}", "name",
@@ -111,6 +122,7 @@ static bool add_processor(void *context, const struct processors_info *info)
     (void)json_object_set_new(one, "deaths", json_integer(info->deaths));
     (void)json_object_set_new(one, "failed_at", failure_as_json(info));
     (void)json_object_set_new(one, "retries", json_integer((json_int_t)info->retries));
+    (void)json_object_set_new(one, "state_size", usage_as_json(&info->usage));
     (void)json_object_set_new(one, "warnings", warnings_as_json(info));
     (void)json_array_append_new(context, one);
     return true;
@@ -153,15 +165,32 @@ static void respond(
 struct load_call {
     struct processors_load load;
     struct control_request *request; /* NULL: load_started has responded */
+    struct processors *processors;
 };
+
+/* Add the counters of a processor to the response, if the request has loaded it. */
+static bool add_counters_before(void *response, const struct processors_info *info)
+{
+    const char *name = json_string_value(json_object_get(response, "name"));
+    if (name && strcmp(info->instance, name) == 0)
+        (void)json_object_set_new(json_object_get(response, "before"), info->name,
+            json_pack("{s:I, s:I, s:I}", "records", (json_int_t)info->records, "emitted",
+                (json_int_t)info->emitted, "dead", (json_int_t)info->dead));
+    return true;
+}
 
 /* Respond when the processor runs. Clients poll the list to see when a bounded run ends. */
 static void load_started(struct processors_load *load)
 {
     struct load_call *call = container_of(load, struct load_call, load);
     struct control_request *request = call->request;
+    json_t *response = json_pack("{s:o}", "name", control_text(load->loaded_name));
     call->request = NULL;
-    control_respond(request, 201, json_pack("{s:o}", "name", control_text(load->loaded_name)));
+    if (load->until_end) { /* the run has not committed anything yet */
+        (void)json_object_set_new(response, "before", json_object());
+        processors_each(call->processors, add_counters_before, response);
+    }
+    control_respond(request, 201, response);
 }
 
 static void load_done(struct processors_load *load, int status)
@@ -207,6 +236,7 @@ void control_load(struct control *control, struct control_request *request, cons
     struct setting *settings = mem_zalloc(
         json_object_size(json_object_get(request->body, "config")) + 1, sizeof(*settings));
     call->request = request;
+    call->processors = control->broker->processors;
     call->load.done = load_done;
     call->load.replace = json_is_true(json_object_get(request->body, "replace"));
     call->load.trusted = json_is_true(json_object_get(request->body, "trusted"));

@@ -10,6 +10,7 @@ struct processor_row {
     const char *state; /* a string literal */
     int64_t lag;       /* -1: unknown */
     uint64_t records, emitted, late, dropped, dead, deaths, retries;
+    struct state_usage usage; /* its sizes are -1 if they are unknown */
 };
 
 struct processor_rows {
@@ -19,6 +20,7 @@ struct processor_rows {
 
 static bool add_processor(void *context, const struct processors_info *info)
 {
+    static const struct state_usage unknown = { .memory = -1, .disk = -1, .max = -1, .used = -1 };
     struct processor_rows *list = context;
     if (list->count == PROCESSORS_MAX)
         return false;
@@ -31,7 +33,8 @@ static bool add_processor(void *context, const struct processors_info *info)
         .dropped = info->dropped,
         .dead = info->dead,
         .deaths = info->deaths,
-        .retries = info->retries };
+        .retries = info->retries,
+        .usage = info->usage.limit ? info->usage : unknown };
     return true;
 }
 
@@ -79,6 +82,10 @@ void metrics_collect_processors(struct collection *collection)
         { METRIC_PROCESSOR_DEAD, offsetof(struct processor_row, dead) },
         { METRIC_PROCESSOR_RESTARTS, offsetof(struct processor_row, deaths) },
         { METRIC_PROCESSOR_RETRIES, offsetof(struct processor_row, retries) },
+        { METRIC_PROCESSOR_STATE_MEMORY, offsetof(struct processor_row, usage.memory) },
+        { METRIC_PROCESSOR_STATE_DISK, offsetof(struct processor_row, usage.disk) },
+        { METRIC_PROCESSOR_STATE_USED, offsetof(struct processor_row, usage.used) },
+        { METRIC_PROCESSOR_STATE_LIMIT, offsetof(struct processor_row, usage.max) },
     };
     struct processors *processors = collection->source->broker->processors;
     struct processor_rows list = { 0 };

@@ -137,6 +137,16 @@ static const struct metric table[METRIC_COUNT] = {
         UNIT_NUMBER, "How often the worker process has died, by processor." },
     [METRIC_PROCESSOR_RETRIES] = { "millrace_processor_retries_total", METRIC_COUNTER, UNIT_NUMBER,
         "How often a callback has returned MR_RETRY, by processor." },
+    [METRIC_PROCESSOR_STATE_MEMORY] = { "millrace_processor_state_memory_bytes", METRIC_GAUGE,
+        UNIT_BYTES, "State in memory, by processor." },
+    [METRIC_PROCESSOR_STATE_DISK] = { "millrace_processor_state_disk_bytes", METRIC_GAUGE,
+        UNIT_BYTES, "State in files on disk, without the changelogs, by processor." },
+    [METRIC_PROCESSOR_STATE_USED] = { "millrace_processor_state_used_bytes", METRIC_GAUGE,
+        UNIT_BYTES, "How much of its limit the fullest task uses, by processor." },
+    [METRIC_PROCESSOR_STATE_LIMIT] = { "millrace_processor_state_limit_bytes", METRIC_GAUGE,
+        UNIT_BYTES,
+        "The limit of the fullest task, by processor: state.disk.max, or state.bytes.max "
+        "if the state can't move to disk." },
     [METRIC_PROCESSOR_WARNINGS] = { "millrace_processor_warnings", METRIC_GAUGE, UNIT_NUMBER,
         "Present warnings of a processor and its tasks, by processor and kind. Without a warning "
         "there is no sample." },

@@ -97,6 +97,10 @@ static bool put_query(void *context, const struct processors_info *info)
     out_printf(row->out, ",\"late\":%" PRIu64 ",\"dropped\":%" PRIu64 ",\"dead\":%" PRIu64,
         info->late, info->dropped, info->dead);
     put_text(row->out, "warning", info->warning);
+    if (info->usage.limit)
+        out_printf(row->out,
+            ",\"state_memory\":%" PRId64 ",\"state_disk\":%" PRId64 ",\"state_percent\":%" PRId64,
+            info->usage.memory, info->usage.disk, state_usage_percent(&info->usage));
     out_text(row->out, "}\n");
     row->found = true;
     return false;

@@ -43,15 +43,22 @@ static void list_warnings(struct listing *listing, const struct warnings *warnin
     }
 }
 
-/* List the warnings of the processor and of all its tasks. */
-static void list_all_warnings(struct listing *listing, const struct processor *processor)
+static void list_runner_health(struct listing *listing, const struct runner *runner, int32_t task)
+{
+    list_warnings(listing, &runner->warnings, task);
+    list_warnings(listing, &runner->loop.warnings, task);
+    state_usage_add(&listing->info.usage, &runner->loop.usage);
+}
+
+/* List the warnings of the processor and of all its tasks, and the size of their state. */
+static void list_health(struct listing *listing, const struct processor *processor)
 {
     list_warnings(listing, &processor->warnings, -1);
     for (size_t i = 0; i < processor->runner_count; i++)
-        list_warnings(listing, &processor->runners[i]->loop.warnings, (int32_t)i);
+        list_runner_health(listing, processor->runners[i], (int32_t)i);
     for (size_t i = 0; processor->runner_count && i < processor->worker_count; i++) {
         if (processor->workers[i].globals)
-            list_warnings(listing, &processor->workers[i].globals->loop.warnings, -1);
+            list_runner_health(listing, processor->workers[i].globals, -1);
     }
 }
 
@@ -142,6 +149,16 @@ static int64_t committed_position(const struct runner *runner, const struct runn
     return done ? input->next_offset : input->committed;
 }
 
+static void list_counters(struct processors_info *info, const struct task_counters *counters)
+{
+    info->records += counters->records;
+    info->emitted += counters->emitted;
+    info->late += counters->late;
+    info->ahead += counters->ahead;
+    info->dropped += counters->dropped;
+    info->dead += counters->dead;
+}
+
 static void list_runner(struct listing *listing, const struct runner *runner)
 {
     struct processors_info *info = &listing->info;
@@ -152,12 +169,7 @@ static void list_runner(struct listing *listing, const struct runner *runner)
             input->partition, committed_position(runner, &runner->inputs[i]), input->stop_at);
     }
     list_failure(listing, runner);
-    info->records += runner->committed_counters.records;
-    info->emitted += runner->committed_counters.emitted;
-    info->late += runner->committed_counters.late;
-    info->ahead += runner->committed_counters.ahead;
-    info->dropped += runner->committed_counters.dropped;
-    info->dead += runner->committed_counters.dead;
+    list_counters(info, &runner->committed_counters);
     info->write_batches += runner->write_batches;
     if (runner->committed_watermark < info->watermark || info->tasks == 0)
         info->watermark = runner->committed_watermark;
@@ -233,13 +245,14 @@ static bool list_checkpoint(void *context, struct bytes key, struct bytes value,
         list_position(checkpoints->listing, checkpoints->storage, &input->topic, NULL,
             input->partition, input->position, input->stop_at);
     }
+    list_counters(&checkpoints->listing->info, &checkpoint.counters);
     checkpoints->found += checkpoint.input_count;
     task_checkpoint_done(&checkpoint);
     return true;
 }
 
-/* List the positions of a processor that has no runners. Without a checkpoint, its lag is not
- * known. */
+/* List the positions and counters of a processor that has no runners. Without a checkpoint, its lag
+ * is not known. */
 static void list_checkpoints(struct listing *listing, const struct processor *processor)
 {
     struct checkpoint_listing checkpoints = { listing, processor->owner->storage, 0 };
@@ -264,7 +277,7 @@ static void list_tasks(struct listing *listing, const struct processor *processo
         list_waiting(listing, processor);
     if (processor->runner_count == 0)
         list_checkpoints(listing, processor);
-    list_all_warnings(listing, processor);
+    list_health(listing, processor);
 }
 
 /* Return whether the reader has passed the end of a window whose rows are not committed yet. */

@@ -23,6 +23,7 @@
 
 #include "processors/engine/workers.h"
 #include "processors/include/millrace/processor.h"
+#include "processors/loop/state_usage.h"
 #include "processors/plugin/settings.h"
 #include "processors/task/task.h"
 #include "protocol/base/check.h"
@@ -243,8 +244,8 @@ struct processors_info {
     int64_t lag; /* sum of `end - position` over all inputs; -1: unknown */
     int32_t tasks;
     int64_t watermark; /* lowest watermark of its tasks, in ms since 1970; INT64_MIN: none */
-    /* Counted since the processor was first loaded. `ahead`: records whose timestamp is so far
-     * after the others that it does not count as time. */
+    /* Counted since the processor was first loaded or was rewound. `ahead`: records whose timestamp
+     * is so far after the others that it does not count as time. */
     uint64_t records, emitted, late, ahead, dropped, dead;
     uint64_t write_batches; /* commits since its tasks were started */
     int64_t last_commit_ms; /* wall-clock time in ms; -1: no commit yet */
@@ -262,7 +263,8 @@ struct processors_info {
     uint64_t retries; /* how many steps have ended with MR_RETRY since it was loaded */
     const struct processors_warning *warnings;
     size_t warning_count;
-    const char *warning; /* the texts of `warnings`, separated by "; "; NULL: there is none */
+    const char *warning;      /* the texts of `warnings`, separated by "; "; NULL: there is none */
+    struct state_usage usage; /* of all its tasks, and of their global tables */
 };
 /* Call `each` for every processor, in the order of loading, until it returns false. `info` is valid
  * during the call. */

@@ -442,6 +442,7 @@ static void renew_process(struct worker_process *process, struct task *task)
     const char *path = task_disk(task)->path, *slash = strrchr(path, '/');
     task_result_clear(result);
     result->status = TASK_LOST;
+    result->files_failed = reason.len > 0;
     (void)snprintf(
         result->reason, sizeof(result->reason), "%.*s", (int)reason.len, (const char *)reason.data);
     if (!process->state_dir)

@@ -9,7 +9,13 @@
 #include "protocol/formats/iso_time.h"
 #include "storage/platform/clock.h"
 
-enum { LINE_SIZE = 2048 };
+enum {
+    LINE_SIZE = 2048,
+    /* The warning about the size of the state begins at this percentage of its limit. It ends below
+     * a lower one, so that a size that swings does not fill the log. */
+    STATE_WARNING_BEGIN = 80,
+    STATE_WARNING_END = 70,
+};
 
 void task_loop_init(struct task_loop *loop, const struct task_settings *settings, int32_t index,
     struct task_logger logger)
@@ -140,6 +146,22 @@ void task_loop_begin_step(struct task_loop *loop, int64_t wall_ms)
     loop->step_needed = false;
 }
 
+static void measure_state(struct task_loop *loop)
+{
+    const struct state_usage *usage = &loop->usage;
+    loop->usage = state_usage_of(task_settings(loop->task), &loop->result->state);
+    int64_t percent = state_usage_percent(usage);
+    bool warns = warnings_find(&loop->warnings, "state_size");
+    if (percent < (warns ? STATE_WARNING_END : STATE_WARNING_BEGIN))
+        warnings_clear(&loop->warnings, "state_size");
+    else
+        task_loop_warn(loop, "state_size",
+            "the state of a task%s takes %lld%% of %s (%lld bytes), above which the task fails: "
+            "keep less state or raise it",
+            usage->must_stay ? " can't move to disk, and" : "", (long long)percent, usage->limit,
+            (long long)usage->max);
+}
+
 void task_loop_end_job(struct task_loop *loop)
 {
     static const enum log_level levels[] = { LOG_ERROR, LOG_WARNING, LOG_INFO, LOG_DEBUG };
@@ -153,6 +175,7 @@ void task_loop_end_job(struct task_loop *loop)
     if (result->lines_lost)
         log_line(loop, LOG_WARNING, " logged %llu more lines, which are dropped",
             (unsigned long long)result->lines_lost);
+    measure_state(loop);
 }
 
 /* Set the warning about MR_RETRY. Each try is logged, which soon means one in 30 s. */

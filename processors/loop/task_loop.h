@@ -16,6 +16,7 @@
 #ifndef PROCESSORS_LOOP_TASK_LOOP_H
 #define PROCESSORS_LOOP_TASK_LOOP_H
 
+#include "processors/loop/state_usage.h"
 #include "processors/loop/warnings.h"
 #include "processors/loop/writers.h"
 #include "processors/task/task.h"
@@ -52,6 +53,7 @@ struct task_loop {
     struct task_loop_input *inputs;   /* in the order of the request */
     struct task_logger logger;
     struct warnings warnings; /* set by task_loop_warn; they end with the task */
+    struct state_usage usage; /* after the last job */
     uint64_t retries;         /* how many steps in a row have ended with MR_RETRY */
     /* Something has changed since the last step began. The owner can set this, too. */
     bool step_needed;

@@ -25,7 +25,7 @@ void task_result_clear(struct task_result *result)
     result->status = TASK_IDLE;
     result->reason[0] = '\0';
     result->failed_at = (struct task_place){ .offset = -1 };
-    result->more = result->not_started = result->items_skipped = false;
+    result->more = result->not_started = result->items_skipped = result->files_failed = false;
     if (result->sealed.len > TASK_KEPT_BYTES_MAX)
         out_done(&result->sealed);
     result->sealed.len = result->checkpoint.len = 0;

@@ -255,7 +255,7 @@ struct task_result {
     int64_t next_due;
     int64_t next_wall_ms; /* wall-clock time of the next timer; INT64_MAX: none */
     struct task_state_size state;
-    bool files_failed; /* TASK_LOST in this process; a proxy never has it set */
+    bool files_failed; /* TASK_LOST: its files have failed, and no plugin is at fault */
     /* For each store: the changelog records before this offset need not be restored; 0 at first. If
      * the checkpoint has files, run TASK_RESTORE once without chunks to find out what they hold. */
     int64_t *restored_to;

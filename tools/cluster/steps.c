@@ -179,6 +179,7 @@ static bool find_statement(const struct attempt *attempt, struct writer_statemen
 static void publish_figures(struct attempt *attempt, bool committed)
 {
     const struct task_loop *loop = &attempt->own.loop;
+    const struct warnings *of_tables = &attempt->globals.loop.warnings;
     struct worker_figures *figures = &attempt->worker->figures;
     int64_t lag = 0;
     for (size_t i = 0; i < loop->request->input_count; i++) {
@@ -188,10 +189,16 @@ static void publish_figures(struct attempt *attempt, bool committed)
     (void)pthread_mutex_lock(&attempt->worker->lock);
     figures->lag = lag;
     figures->counters = loop->result->progress.counters;
+    figures->usage = loop->usage;
+    state_usage_add(&figures->usage, &attempt->globals.loop.usage);
     figures->commits += committed;
-    figures->warning_count = loop->warnings.count;
+    figures->warning_count = 0;
     for (size_t i = 0; i < loop->warnings.count; i++)
-        figures->warnings[i] = loop->warnings.items[i].kind;
+        figures->warnings[figures->warning_count++] = loop->warnings.items[i].kind;
+    for (size_t i = 0; i < of_tables->count; i++) {
+        if (!warnings_find(&loop->warnings, of_tables->items[i].kind))
+            figures->warnings[figures->warning_count++] = of_tables->items[i].kind;
+    }
     (void)pthread_mutex_unlock(&attempt->worker->lock);
 }
 

@@ -48,6 +48,7 @@ struct worker_figures {
     enum worker_state state;
     int64_t lag; /* number of offsets after the committed positions */
     struct task_counters counters;
+    struct state_usage usage;
     uint64_t commits, restarts;
     uint64_t restored_local_bytes, restored_cluster_bytes;
     const char *warnings[WARNINGS_MAX]; /* the kinds of the task's warnings */

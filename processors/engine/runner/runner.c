@@ -24,6 +24,7 @@
  *    each time.
  *  - If the worker process of the plugin has died, the runner starts again from its last
  *    checkpoint, in a new process (runner_restart.c). If it keeps dying, the runner is FAILED.
+ *  - If its state on disk is damaged or the disk is full, it starts again, too (runner_files.c).
  *  - If a topic was deleted, an input is damaged or a callback of the plugin failed, the runner is
  *    FAILED until the processor is unloaded. Its committed positions are kept.
  *
@@ -130,10 +131,13 @@ static void runner_step_done(struct runner *runner)
     const struct task_result *result = runner->loop.result;
     if (runner->state != RUNNER_RUNNING)
         return; /* it has failed during the step */
+    if (result->status != TASK_LOST)
+        runner_files_worked(runner);
     switch (task_loop_end_step(&runner->loop, runner_now_ns(runner))) {
     case TASK_LOST:
         /* Without a worker process that ends, other tasks would go on using the global tables. */
-        if (runner->index == TASK_GLOBAL && result->files_failed)
+        if (runner->index == TASK_GLOBAL && result->files_failed &&
+            !processor_worker(runner->processor, runner->loop.task)->process)
             runner_fail(runner, "%s; load it again", result->reason);
         else
             runner_lost(runner);
@@ -249,6 +253,7 @@ void runner_continue(struct runner *runner)
     runner_update_idle(runner, now);
     if (runner->index != TASK_GLOBAL)
         runner_update_watermark(runner, now);
+    runner_update_files(runner, now);
     runner_pause(runner, now);
     runner_gather(runner, now);
     if (task_loop_step_is_due(&runner->loop, now)) {
@@ -344,6 +349,7 @@ void runner_free(struct runner *runner)
     runner_refuse_queries(runner);
     out_done(&runner->query.rows);
     runner_free_skips(runner);
+    warnings_done(&runner->warnings);
     out_done(&runner->watermark_message);
     out_done(&runner->saved_writers);
     mem_free(runner);

@@ -64,6 +64,11 @@ struct runner {
     bool converts;  /* see conversions.h */
     bool converted; /* the checkpoint in `writes` does not need the old rows any more */
     struct restarts restarts;
+    struct runner_files { /* see runner_files.c */
+        uint32_t failures;
+        int64_t calm_at_ns; /* when they are forgotten; INT64_MAX: no step has succeeded since */
+    } files;
+    struct warnings warnings;    /* those that outlast a restart of the task */
     struct task_place failed_at; /* where the plugin failed last */
     struct task_skip *skips;     /* what to skip; the runner owns the `reason` texts */
     size_t skip_count;
@@ -214,6 +219,16 @@ void runner_pause(struct runner *runner, int64_t now);
 /* If a step is due, but the reader of the query will soon bring more rows, delay it. */
 void runner_gather(struct runner *runner, int64_t now);
 
+/* ---- runner_files.c -------------------------------------------------------------------------- */
+
+/* Count a failure of the task's files, whose cause is in `reason`. Returns the delay of the restart
+ * in ms. */
+int64_t runner_files_failed(struct runner *runner);
+/* Note that a step has ended without such a failure. */
+void runner_files_worked(struct runner *runner);
+/* Forget the failures if the files have worked for long, or set the timer for that. */
+void runner_update_files(struct runner *runner, int64_t now);
+
 /* ---- runner_commit.c ------------------------------------------------------------------------- */
 
 /* Commit the write batch that a step has sealed, or queue it behind the one in flight. */
@@ -253,12 +268,12 @@ void runner_close_task(struct runner *runner);
 
 /* ---- runner_restart.c ------------------------------------------------------------------------ */
 
-/* Restart the runner after its worker process has died (TASK_LOST). Skip what has killed the
- * process too often, or fail: see restarts.h. */
+/* Restart the runner after its worker process has died or its files have failed (TASK_LOST). Skip
+ * what has killed the process too often, or fail: see restarts.h. */
 void runner_lost(struct runner *runner);
 /* Continue a runner that is RESTARTING or in BACKOFF, unless it must still wait. */
 void runner_continue_restart(struct runner *runner);
-/* Remove the entries of `skips` that the sealed write batch has passed. */
+/* Forget the skips and deaths at the places that the sealed write batch has passed. */
 void runner_forget_skips(struct runner *runner);
 void runner_free_skips(struct runner *runner);
 

@@ -1,10 +1,10 @@
 /*
  * Starts a runner again from its last checkpoint. See runner.c.
  *
- * There are two reasons to do so. The worker process that held the state of the task has ended; or
- * the operator lets a failed processor skip a record. The restart waits until the last write batch
- * is durable, lets the worker thread destroy the plugin's instance, waits for the delay, and then
- * replaces the task by a new one.
+ * There are three reasons to do so. The worker process that held the state of the task has ended;
+ * the files of the state have failed; or the operator lets a failed processor skip a record. The
+ * restart waits until the last write batch is durable, lets the worker thread destroy the plugin's
+ * instance, waits for the delay, and then replaces the task by a new one.
  */
 #include <stdio.h>
 #include <string.h>
@@ -40,9 +40,20 @@ static bool is_passed(const struct task_loop *loop, const struct task_place *pla
     return input != SIZE_MAX && loop->result->progress.inputs[input].position > place->offset;
 }
 
+static bool has_pending_record(const struct task_checkpoint *progress)
+{
+    bool pending = false;
+    for (size_t i = 0; i < progress->input_count; i++)
+        pending |= progress->inputs[i].pending.len > 0;
+    return pending;
+}
+
 void runner_forget_skips(struct runner *runner)
 {
     size_t kept = 0;
+    /* Deaths in different parts of a long record (MR_AGAIN) are not deaths at one place. */
+    if (runner->restarts.kills && has_pending_record(&runner->loop.result->progress))
+        runner->restarts.kills = 0;
     for (size_t i = 0; i < runner->skip_count; i++) {
         const struct task_skip *skip = &runner->skips[i];
         if (is_passed(&runner->loop, &skip->place))
@@ -119,11 +130,11 @@ void runner_lost(struct runner *runner)
 {
     const struct task_result *result = runner->loop.result;
     const char *when = runner->job_kind == TASK_RESTORE ? " while it restored the state" : "";
-    if (!result->reason[0]) { /* the process has ended during a job of another task */
+    if (!result->reason[0]) { /* the process has ended in a job of another task, or to get files */
         runner_restart(runner, 0);
         return;
     }
-    enum restart_action action = count_death(runner);
+    enum restart_action action = result->files_failed ? RESTART_AGAIN : count_death(runner);
     if (action == RESTART_FAIL) {
         runner_fail(runner, "%s%s; starting it again did not help", result->reason, when);
         return;
@@ -134,7 +145,8 @@ void runner_lost(struct runner *runner)
     if (action == RESTART_SKIP)
         runner_add_skip(runner, &result->failed_at,
             runner->processor->settings.on_error != ON_ERROR_DROP, result->reason);
-    runner_restart(runner, restarts_delay_ms(&runner->restarts));
+    runner_restart(runner,
+        result->files_failed ? runner_files_failed(runner) : restarts_delay_ms(&runner->restarts));
 }
 
 bool runner_skip_failed(struct runner *runner)

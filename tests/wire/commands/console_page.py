@@ -257,6 +257,8 @@ def test_processors_are_a_graph():
     assert browser.js("return document.querySelectorAll('path.edge').length") == 2
     browser.js("document.querySelector('.graph .processor').click()")
     browser.wait("Records read per second")
+    browser.wait("0% of 100 GiB (state.disk.max)", ".facts")
+    assert {"Late", "Dropped", "Dead letters", "State in memory", "State on disk"} <= set(browser.texts(".facts dt"))
     browser.click("posts")
     browser.wait("All partitions")
 

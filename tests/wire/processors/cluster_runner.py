@@ -329,6 +329,7 @@ def test_a_service_manager_gets_messages_metrics_and_exit_codes():
             names = ("records_total", "state", "emitted_total", "lag")
             harness.wait_until(lambda: [sums()[name] for name in names] == [30, 2, 30, 0], what="the metrics")
             assert sums()["commits_total"], sums()
+            assert sums()["state_memory_bytes"] and sums()["state_limit_bytes"] == 2 * 100 << 30, sums()
         assert manager.recv(100) == b"STOPPING=1"
 
 

@@ -1,11 +1,14 @@
 #!/usr/bin/env python3
-"""No failure looks healthy: crashes outside of `batch`, retries, and workers that get no CPU time."""
+"""No failure looks healthy: crashes outside of `batch`, retries, workers that get no CPU time, and growing state."""
 
 import functools
+import hashlib
+import http.client
 import json
 import os
 import pathlib
 import re
+import shutil
 import signal
 import sys
 import tempfile
@@ -22,6 +25,11 @@ def plugin(version):
     directory = pathlib.Path(DIRECTORY.name) / str(version)
     directory.mkdir()
     return processors.build("ailing.c", directory, f"-DVERSION={version}")
+
+
+@functools.lru_cache
+def tally():
+    return processors.build("tally.c", DIRECTORY.name)
 
 
 def produce(broker, *keys, value="v"):
@@ -98,6 +106,93 @@ def test_the_watchdog_spares_a_stopped_worker():
         produce(broker, "stop")
         wait_for(broker, stopped_ms, "the next stop")
         harness.millrace("process", "unload", "ailing", broker=broker)
+
+
+class Growing:
+    """A broker with metrics, in which the state of tally.c grows."""
+
+    def __init__(self):
+        self.port, self.records = harness.free_port(), 0
+        self.broker = harness.Broker({"metrics.listener": f"127.0.0.1:{self.port}"})
+
+    def load(self, **config):
+        harness.millrace("topics", "create", "keys", "-p", "2", broker=self.broker)
+        processors.load(self.broker, tally(), "tally", **config)
+
+    def row(self):
+        return self.broker.ask("GET", "/v1/processors")[1]["processors"][0]
+
+    def metrics(self):
+        connection = http.client.HTTPConnection("127.0.0.1", self.port, timeout=harness.WAIT_S)
+        connection.request("GET", "/metrics")
+        text = connection.getresponse().read().decode()
+        connection.close()
+        return {name: int(value) for name, value in re.findall(r"millrace_processor_(\w+)\{.*\} (\d+)", text)}
+
+    def grow_until(self, condition):
+        """Give the second task new keys that can't be compressed, until the processor's row meets the condition."""
+        def settled():
+            row = self.row()
+            return (row["records"] == self.records or row["state"] == "FAILED") and row
+        while True:
+            keys = [hashlib.sha512(b"%d" % (self.records + i)).hexdigest() for i in range(60)]
+            lines = [json.dumps({"partition": 1, "key": key, "value": ""}) for key in keys]
+            harness.millrace("produce", "keys", "-J", "-q", broker=self.broker, input="\n".join(lines))
+            self.records += len(keys)
+            row = harness.wait_until(settled, what="the records")
+            if condition(row):
+                return row
+            assert row["state"] != "FAILED", row
+
+    def warns_before(self, limit):
+        row = self.grow_until(lambda row: row["warnings"])
+        size, (warning,) = row["state_size"], row["warnings"]
+        assert (row["state"], row["deaths"], warning["kind"], warning["task"]) == ("RUNNING", 0, "state_size", 1), row
+        assert (size["limit"], size["limit_bytes"]) == (limit, 128 << 10) and limit in warning["text"], row
+        assert 80 <= size["used_percent"] == 100 * size["used_bytes"] // size["limit_bytes"] < 100, row
+        return warning["text"]
+
+
+def test_a_warning_comes_before_the_limit_of_the_disk():
+    growing = Growing()
+    with growing.broker as broker:
+        growing.load(state_bytes_max="64k", state_disk_max="128k")
+        size = growing.grow_until(lambda row: True)["state_size"]
+        assert size["memory_bytes"] > 60 * 128 and size["disk_bytes"] == size["used_bytes"] == 0, size
+        growing.warns_before("state.disk.max")
+        assert "limit = state.disk.max" in says(broker, "process", "show", "tally")
+
+        def agree():
+            size, metrics = growing.row()["state_size"], growing.metrics()
+            names = "memory_bytes", "disk_bytes", "used_bytes", "limit_bytes"
+            return size and size["disk_bytes"] and all(metrics.get(f"state_{name}") == size[name] for name in names)
+        harness.wait_until(agree, what="the metrics")
+        broker.restart(crash=True)
+        harness.wait_until(agree, what="the metrics after a crash")
+        assert growing.row()["records"] == growing.records and growing.row()["deaths"] == 0, growing.row()
+
+
+def test_a_warning_comes_before_the_limit_of_state_that_cannot_move():
+    growing = Growing()
+    with growing.broker as broker:
+        (broker.data / "state").touch()
+        growing.load(state_bytes_max="128k")
+        assert "can't move to disk" in growing.warns_before("state.bytes.max")
+        assert "state.bytes.max" in growing.grow_until(lambda row: row["state"] == "FAILED")["error"]
+
+
+def test_a_processor_that_cannot_be_loaded_keeps_its_counters():
+    growing = Growing()
+    with growing.broker as broker:
+        growing.load()
+        growing.grow_until(lambda row: True)
+        broker.stop()
+        shutil.rmtree(broker.data / "plugins")
+        broker.start()
+        harness.wait_until(lambda: growing.row()["state"] == "FAILED", what="the failure")
+        metrics = growing.metrics()
+        assert metrics["records_total"] == metrics["emitted_total"] == growing.records, metrics
+        assert growing.row()["state_size"] is None and "state_memory_bytes" not in metrics, metrics
 
 
 if __name__ == "__main__":

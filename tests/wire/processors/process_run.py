@@ -104,7 +104,8 @@ def test_state_is_kept_on_request_and_never_deleted_by_accident() -> None:
     with harness.Broker() as broker:
         for expected in (["k=x1"], ["k=x1", "k=x2"]):
             produce(broker, "a", [{"key": "k", "value": "x"}])
-            harness.millrace("process", "run", plugin, "--until-end", "--keep-state", broker=broker)
+            done = harness.millrace("process", "run", plugin, "--until-end", "--keep-state", broker=broker)
+            assert done.stdout == b"counting: 1 records processed, 1 written\n", done
             assert output(broker, "out") == expected, output(broker, "out")
         done = harness.millrace("process", "run", plugin, "--until-end", broker=broker, check=False)
         assert done.returncode == 1 and b"--keep-state" in done.stderr, done

@@ -52,6 +52,21 @@ def begin(broker):
     produce(broker, range(1000))
 
 
+def test_the_counters_and_the_state_are_those_of_all_tasks():
+    shown = "SELECT records, late, dropped, dead, state_memory > 0, state_disk, state_percent FROM system.queries"
+    with harness.Broker() as broker:
+        begin(broker)
+        found = []
+        for name, tasks in ("one", 1), ("many", 4):
+            sql(broker, f"CREATE TABLE {name} WITH (tasks = {tasks}) AS " + WINDOWS.format("s").split(" EMIT")[0])
+            settle(broker, name, 1000)
+            found += sql(broker, f"{shown} WHERE name = '{name}'")
+        broker.restart(crash=True)
+        settle(broker, "many", 1000)
+        found += sql(broker, f"{shown} WHERE name = 'many'")
+        assert found == [[1000, found[0][1], 0, 9, True, 0, 0]] * 3, found
+
+
 def test_several_tasks_give_the_result_of_one():
     with harness.Broker() as broker:
         begin(broker)

@@ -124,6 +124,17 @@ def test_files_can_be_lost_or_damaged_at_any_time():
         assert "skipped" not in broker.log_text()
 
 
+def test_files_that_fail_again_and_again_are_a_warning():
+    with harness.Broker() as broker:
+        tally = Tally(broker).load()
+        for _ in range(2):
+            tally.spill()
+            overwrite(tally)
+        tally.spill()
+        row = processors.listed(broker)["tally"]
+        assert [warning["kind"] for warning in row["warnings"]] == ["state_files"] and row["deaths"] == 0, row
+
+
 def test_files_of_another_history_are_not_used():
     with harness.Broker() as broker:
         tally = Tally(broker).load()

@@ -56,7 +56,8 @@ const struct option process_run_options[] = {
 
 struct run {
     const struct load_settings *settings;
-    char *name; /* the name under which the broker has loaded the processors */
+    char *name;     /* the name under which the broker has loaded the processors */
+    json_t *before; /* the counters that earlier runs have left, by processor; or NULL */
     struct interrupt interrupt;
     int absent_ms; /* how long the broker has not answered */
     bool shows;    /* the progress line is on the terminal */
@@ -79,6 +80,14 @@ static const char *text_of(const json_t *processor, const char *member)
     const char *text = json_string_value(json_object_get(processor, member));
 
     return text ? text : "";
+}
+
+/* Return how far a counter of a processor has risen in this run. */
+static json_int_t count_of(const struct run *run, const json_t *processor, const char *member)
+{
+    const json_t *before = json_object_get(run->before, text_of(processor, "name"));
+
+    return number_of(processor, member) - number_of(before, member);
 }
 
 /* Add the name of a processor's dead-letter topic to the list. */
@@ -106,11 +115,11 @@ static enum run_state read_state(struct run *run, const json_t *processors)
         }
         found++;
         finished += strcmp(state, "FINISHED") == 0;
-        run->records += number_of(one, "records");
-        run->emitted += number_of(one, "emitted");
-        run->dead += number_of(one, "dead");
+        run->records += count_of(run, one, "records");
+        run->emitted += count_of(run, one, "emitted");
+        run->dead += count_of(run, one, "dead");
         run->lag += number_of(one, "lag");
-        if (number_of(one, "dead"))
+        if (count_of(run, one, "dead"))
             add_dead_letters(run, text_of(one, "name"));
     }
     if (found)
@@ -155,6 +164,7 @@ static int begin_run(struct run *run)
     if (code)
         return code;
     run->name = mem_strdup(text_of(response, "name"));
+    run->before = json_incref(json_object_get(response, "before"));
     json_decref(response);
     return EXIT_DONE;
 }
@@ -313,6 +323,7 @@ int process_run_run(struct settings *base)
         print_result(&run);
     interrupt_close(&run.interrupt);
     mem_free(run.name);
+    json_decref(run.before);
     out_done(&run.dead_topics);
     return code;
 }

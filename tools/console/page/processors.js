@@ -1,7 +1,7 @@
 /* processors.js - the processors and their topics as a graph, and the page of one processor. */
 import { el, notice, setText, showFailure, svg } from './dom.js';
 import { get, poll } from './api.js';
-import { count, moment, plural, rate } from './format.js';
+import { bytes, count, moment, plural, rate } from './format.js';
 import { place } from './layers.js';
 import { Plot } from './plot.js';
 
@@ -207,6 +207,13 @@ export function showProcessors(page, { signal }) {
     poll({ load, show, signal, fail: (error) => showFailure(page, 'The processors cannot be shown', error) });
 }
 
+function stateFactsOf({ state_size: size }) {
+    return size ? [
+        ['State in memory', [bytes(size.memory_bytes)]], ['State on disk', [bytes(size.disk_bytes)]],
+        ['Fullest task', [`${size.used_percent}% of ${bytes(size.limit_bytes)} (${size.limit})`]],
+    ] : [];
+}
+
 function factsOf(processor) {
     const link = (name) => el('a', { href: topicAddress(name) }, el('bdi', {}, name));
     const links = (names) => names.length ? names.flatMap((name, i) => [i ? ', ' : '', link(name)]) : ['–'];
@@ -215,7 +222,7 @@ function factsOf(processor) {
         ['Reads', links(processor.inputs)], ['Writes', links(processor.outputs)],
         ['Records', [count(processor.records)]],
         ['Written', [count(processor.emitted)]], ['Lag', [count(processor.lag)]], ['Late', [count(processor.late)]],
-        ['Dropped', [count(processor.dropped)]], ['Dead letters', dead],
+        ['Dropped', [count(processor.dropped)]], ['Dead letters', dead], ...stateFactsOf(processor),
         ['Last commit', [moment(processor.last_commit_ms)]],
         ['File', [processor.file]],
         ...Object.entries(processor.metrics || {}).map(([name, value]) => [name, [count(value)]]),

@@ -1,6 +1,7 @@
 /*
- * Timers and rows of windows that kill the worker process, and deaths that no skip ends. The
- * process is simulated: run_dying reports TASK_LOST where the plugin returns MR_FATAL.
+ * Timers, rows of windows and parts of records that kill the worker process, deaths that no skip
+ * ends, and files that fail. The process is simulated: run_dying reports TASK_LOST where the plugin
+ * returns MR_FATAL.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -12,8 +13,21 @@
 #include "tests/sim/processors/engine.h"
 #include "tests/test.h"
 
-/* The value of a record is "w" for a row of a window, "t" for an event timer, or "c" for a
- * wall-clock timer. Rows and timers whose key ends with '!' crash. */
+/* Write the next of four parts of a record. Each crashes once, and the third always if the key ends
+ * with '!'. */
+static int write_part(mr_task *t, const mr_rec *r)
+{
+    static bool has_crashed;
+    size_t part = t->h->cursor(t).n;
+    has_crashed = !has_crashed;
+    if (has_crashed || (part == 2 && r->key.p[r->key.n - 1] == '!'))
+        return MR_FATAL;
+    (void)mr_emit(t, 0, r->key, mr_bytes(&"1234"[part], 1));
+    return t->h->again(t, mr_bytes("....", part + 1));
+}
+
+/* The value of a record is "w" for a row of a window, "t" for an event timer, "c" for a wall-clock
+ * timer, or "p" for parts. Rows and timers whose key ends with '!' crash. */
 static int batch(mr_task *t, mr_batch *b) MR_CB
 {
     for (const mr_rec *r; (r = mr_next(b));) {
@@ -24,6 +38,8 @@ static int batch(mr_task *t, mr_batch *b) MR_CB
             mr_timer_at(t, r->key, 0, r->ts + 10);
         if (*r->value.p == 'c')
             t->h->timer_set(t, &wall);
+        if (*r->value.p == 'p' && t->h->cursor(t).n < 4)
+            return write_part(t, r);
     }
     return MR_OK;
 }
@@ -65,11 +81,18 @@ MR_MODULE("crash", "1", "MIT")
 }
 
 static struct engine engine;
-static bool restore_dies;
+static bool restore_dies, disk_is_full;
 
 static void run_dying(struct task *task, enum task_job job)
 {
     struct task_result *result = task_edit_result(task);
+    if (disk_is_full && job == TASK_STEP) {
+        task_result_clear(result);
+        result->status = TASK_LOST;
+        result->files_failed = true;
+        (void)snprintf(result->reason, sizeof(result->reason), "the disk is too full");
+        return;
+    }
     task_run(task, job);
     if (result->status != TASK_FAILED && !(restore_dies && job == TASK_RESTORE))
         return;
@@ -173,6 +196,47 @@ TEST(crashes, the_operator_can_skip_a_timer_that_gives_up)
     engine_pass(&engine, 60000);
     expect("out", "a=timer c=timer ");
     end(1, 0, 0);
+}
+
+TEST(crashes, deaths_in_different_parts_of_a_record_do_not_skip_it)
+{
+    run(true, NULL, "a", "p");
+    expect("out", "a=1 a=2 a=3 a=4 ");
+    end(0, 0, 4);
+}
+
+TEST(crashes, a_part_that_always_crashes_skips_the_rest_of_its_record)
+{
+    run(true, NULL, "a!", "p");
+    expect("out", "a!=1 a!=2 ");
+    end(1, 0, 5);
+}
+
+static bool note_warning(void *warns, const struct processors_info *info)
+{
+    *(bool *)warns = info->warning && strstr(info->warning, "the disk is too full");
+    return true;
+}
+
+static bool warns_after(int64_t ms)
+{
+    bool warns = false;
+    engine_pass(&engine, ms);
+    processors_each(engine.processors, note_warning, &warns);
+    return warns;
+}
+
+TEST(crashes, a_full_disk_is_a_warning_until_the_files_have_worked_for_long)
+{
+    disk_is_full = true;
+    run(true, NULL, "a", "t");
+    cr_assert(warns_after(0));
+    cr_assert_str_eq(engine_info(&engine, "crash").state, "RESTARTING");
+    disk_is_full = false;
+    cr_assert(warns_after(300000));
+    expect("out", "a=timer ");
+    cr_assert(!warns_after(400000));
+    end(0, 0, 0);
 }
 
 TEST(crashes, a_restore_that_always_dies_is_a_failure)

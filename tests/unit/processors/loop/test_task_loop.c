@@ -115,6 +115,33 @@ TEST(task_loop, a_warning_is_logged_once_and_keeps_its_first_time)
     end(&fixture);
 }
 
+static bool warns_of(struct task_loop *loop, struct task_state_size size)
+{
+    task_edit_result(loop->task)->state = size;
+    task_loop_end_job(loop);
+    return warnings_find(&loop->warnings, "state_size");
+}
+
+TEST(task_loop, warns_before_the_state_reaches_the_limit_that_applies)
+{
+    struct fixture fixture;
+    struct task_loop *loop = &fixture.loop;
+    begin(&fixture);
+    fixture.settings.state_bytes_max = 1000;
+    fixture.settings.state_disk_max = 100;
+    cr_assert(!warns_of(loop, (struct task_state_size){ .memory = 5000, .disk = 79 }));
+    cr_assert(warns_of(loop, (struct task_state_size){ .disk = 80 }));
+    cr_assert(warns_of(loop, (struct task_state_size){ .disk = 70 }));
+    struct state_usage sum = loop->usage;
+    cr_assert(!warns_of(loop, (struct task_state_size){ .disk = 69 }));
+    cr_assert(warns_of(loop, (struct task_state_size){ .memory = 900, .memory_only = 900 }));
+    state_usage_add(&sum, &loop->usage);
+    cr_assert_str_eq(sum.limit, "state.bytes.max");
+    cr_assert(sum.memory == 900 && sum.disk == 70 && state_usage_percent(&sum) == 90);
+    cr_assert(warns_of(loop, (struct task_state_size){ .disk = UINT64_MAX }));
+    end(&fixture);
+}
+
 TEST(task_loop, skips_offsets_only_after_all_chunks_are_processed)
 {
     struct fixture fixture;
