@@ -157,7 +157,7 @@ int64_t timer_index_last(struct kv_table *rows, uint16_t clock)
 {
     struct disk_cursor *cursor =
         open_entries(rows, clock, &(struct due_item){ .at = INT64_MIN }, true);
-    struct entry entry;
+    struct entry entry = { 0 };
     bool more = true;
     kv_finish_restore(rows);
     for (entry.in_memory = true; more && entry.in_memory;)
