@@ -125,6 +125,7 @@ unit_tests = {
   'processors/sql/language/statement_size': [processors_dep],
   'processors/sql/live/live': [processors_dep],
   'processors/sql/live/live_changes': [engine_dep],
+  'processors/sql/live/live_tasks': [engine_dep],
   'processors/sql/live/live_time': [engine_dep],
   'processors/sql/live/live_keys': [processors_dep],
   'processors/sql/rows/aggregates': [processors_dep],
@@ -319,7 +320,7 @@ test_live_fuzz = executable('test_live_fuzz', 'processors/sql/live/test_live_fuz
   dependencies: engine_dep, include_directories: root_include, build_by_default: false)
 test('live_fuzz', test_live_fuzz, suite: 'unit', timeout: 120)
 test('live_crashes', test_live_fuzz, suite: 'unit', args: ['1', '60', 'crashes'], timeout: 120)
-test('live_tasks', test_live_fuzz, suite: 'unit', args: ['1', '40', 'tasks'], timeout: 120)
+test('live_fuzz_tasks', test_live_fuzz, suite: 'unit', args: ['1', '40', 'tasks'], timeout: 120)
 # Random SELECT statements by both engines, and damaged statements; for example
 # `build/tests/unit/test_select_fuzz FIRST-SEED COUNT QUERIES`.
 foreach name, arguments : {'select_fuzz': ['1', '20', '20'], 'select_mutants': ['1', '4', '300']}

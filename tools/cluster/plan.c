@@ -98,6 +98,13 @@ static bool find_processors(struct planning *planning, const char *name)
     return true;
 }
 
+/* Return whether the windows of a query close without a task that was idle. If the copy of such a
+ * task dies, the tasks with the groups can't tell that from a silent partition. */
+static bool closes_without_idle(const struct planning *planning, const struct live_query *query)
+{
+    return query->plan.window && !planning->own->settings.idle_hold_ms;
+}
+
 static void plan_query(void *context, const struct sql_declared *declared)
 {
     struct planning *planning = context;
@@ -108,6 +115,11 @@ static void plan_query(void *context, const struct sql_declared *declared)
     struct sql_tasks chosen = sql_tasks_choose(declared->query, &site);
     if (chosen.grouping && declared->count + planning->readers >= MODULE_PROCESSORS_MAX)
         chosen = (struct sql_tasks){ 1, 0, "the script has too many queries" };
+    if (chosen.grouping && closes_without_idle(planning, declared->query) &&
+        !sql_tasks_property(declared->query->plan.statement))
+        chosen = (struct sql_tasks){ 1, 0,
+            "windows could close while the tasks of a dead copy are taken over; the property tasks "
+            "allows that" };
     int32_t tasks = 1;
     if (most.grouping)
         tasks = fix_groups(planning, declared->query, chosen);

@@ -170,6 +170,22 @@ def test_a_script_of_sql_keeps_its_state_over_a_restart():
         assert f"also delete {job.name}.read.checkpoints" in copy.ends(2)
 
 
+def test_windows_that_close_without_a_silent_partition_get_several_tasks_only_on_request():
+    script = pathlib.Path(DIRECTORY.name) / "windows.sql"
+    job = Job(script, {"in": 2})
+    job.config = []
+    query = "AS SELECT COUNT(*) AS n FROM s WINDOW TUMBLING (SIZE 1 MINUTE) GROUP BY k"
+    script.write_text(f"""
+        CREATE STREAM s (k VARCHAR) WITH (topic='{job.topic("in")}');
+        CREATE TABLE early WITH (topic='{job.topic("early")}') {query};
+        CREATE TABLE closed WITH (topic='{job.topic("closed")}') {query} EMIT FINAL;
+        CREATE TABLE asked WITH (topic='{job.topic("asked")}', tasks=2) {query} EMIT FINAL;
+    """)
+    with Copy(job) as copy:
+        for line in "early.read has 2 tasks", "closed runs in one task: windows could close", "asked.read has 2 tasks":
+            copy.wait_for(line)
+
+
 def restored(copy):
     found = copy.wait_for(r"restored (\d+) bytes from the disk, (\d+) from the cluster")
     return int(found[1]), int(found[2])

@@ -228,6 +228,9 @@ TEST(stages, refuse_with_the_cause)
         { "CREATE STREAM o AS SELECT price FROM orders o JOIN prices FOR SYSTEM_TIME AS OF NOW() p "
           "ON p.item = o.item",
             "AS OF needs the time attribute" },
+        { "CREATE TABLE g AS SELECT item, SUM(n) AS s FROM paid GROUP BY item; CREATE STREAM o AS "
+          "SELECT s FROM orders o JOIN g FOR SYSTEM_TIME AS OF o._ts ON g.item = o.item",
+            "AS OF needs every version" },
         { "CREATE TABLE o AS SELECT COUNT(*) c FROM orders GROUP BY ROLLUP (item, n)", "ROLLUP" },
         { "CREATE STREAM o AS WITH RECURSIVE r AS (SELECT n FROM paid UNION ALL SELECT n - 1 FROM "
           "r WHERE n > 0) SELECT n FROM r",
