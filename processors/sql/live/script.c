@@ -127,6 +127,8 @@ static void add_statement(struct sql_script *script, struct sql_statement *state
 {
     struct sql_names names = sql_script_names(script);
     names.continuous = true;
+    if (statement->query)
+        sql_each_name(statement->query, check_history, &(struct history_check){ script, error });
     switch (statement->kind) {
     case STATEMENT_EMPTY: return;
     case STATEMENT_CREATE:
@@ -160,7 +162,6 @@ static void add_statement(struct sql_script *script, struct sql_statement *state
     if (*error->text ||
         sql_bind(&script->arena, statement->query, &names, &script->prepared, error))
         return;
-    sql_each_name(statement->query, check_history, &(struct history_check){ script, error });
     if (statement->kind == STATEMENT_CREATE_AS)
         rename_duplicates(script, statement->query);
     live_flatten(script, statement->query, error);

@@ -231,6 +231,10 @@ TEST(stages, refuse_with_the_cause)
         { "CREATE TABLE g AS SELECT item, SUM(n) AS s FROM paid GROUP BY item; CREATE STREAM o AS "
           "SELECT s FROM orders o JOIN g FOR SYSTEM_TIME AS OF o._ts ON g.item = o.item",
             "AS OF needs every version" },
+        { "CREATE TABLE g AS SELECT item, SUM(n) AS s FROM paid GROUP BY item; CREATE VIEW v AS "
+          "SELECT s FROM orders o JOIN g FOR SYSTEM_TIME AS OF o._ts ON g.item = o.item; CREATE "
+          "STREAM o AS SELECT s FROM v",
+            "AS OF needs every version" },
         { "CREATE TABLE o AS SELECT COUNT(*) c FROM orders GROUP BY ROLLUP (item, n)", "ROLLUP" },
         { "CREATE STREAM o AS WITH RECURSIVE r AS (SELECT n FROM paid UNION ALL SELECT n - 1 FROM "
           "r WHERE n > 0) SELECT n FROM r",
