@@ -79,6 +79,7 @@ static void rebalance(
     struct member *member = container_of(opaque, struct member, session);
     bool gets = event == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS;
     int32_t count = member->processor->layout.tasks;
+    member->assigned |= gets;
     log_tasks(member,
         gets                           ? "gets"
         : rd_kafka_assignment_lost(rk) ? "has lost"
@@ -178,6 +179,11 @@ void member_close(struct member *member)
         return;
     if (member->workers)
         (void)rd_kafka_consumer_close(member->session.rk); /* on failure, the session times out */
+    /* Before 2.3.0, rd_kafka_destroy aborts if the consumer is between joining and its first
+     * assignment. */
+    member->lingers = member->workers && !member->assigned && rd_kafka_version() < 0x020300ff;
+    if (member->lingers)
+        return;
     session_close(&member->session);
     mem_free(member->workers);
 }

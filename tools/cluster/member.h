@@ -16,8 +16,10 @@ struct member {
     pthread_mutex_t *lock;   /* protects `workers`, which other threads read */
     struct worker **workers; /* by task number; NULL: the task does not run in this process */
     bool joined;
-    bool failed; /* the processor has failed; the reason was logged */
-    bool stuck;  /* a plugin callback hangs, so the process must exit without waiting for it */
+    bool assigned; /* the group has assigned tasks to it, even if none */
+    bool lingers;  /* it has left, but its client can't be destroyed: the process must exit */
+    bool failed;   /* the processor has failed; the reason was logged */
+    bool stuck;    /* a plugin callback hangs, so the process must exit without waiting for it */
     int bad_layouts;
     bool trim_refused;
 };

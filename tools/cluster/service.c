@@ -107,22 +107,27 @@ static int run(struct service *service)
     return EXIT_DONE;
 }
 
-static void stop(struct service *service)
+/* Stop all members. Returns false if one of them lingers, so that nothing can be freed. */
+static bool stop(struct service *service)
 {
-    bool stuck = false;
+    bool stuck = false, lingers = false;
     for (size_t i = 0; i < service->member_count; i++)
         member_stop(&service->members[i]);
     job_metrics_close(&service->metrics);
     for (size_t i = 0; i < service->member_count; i++) {
         member_close(&service->members[i]);
         stuck |= service->members[i].stuck;
+        lingers |= service->members[i].lingers;
     }
     if (stuck) /* the plugin still runs, so nothing can be freed */
         _exit(EXIT_FAILED);
+    if (lingers)
+        return false;
     mem_free(service->members);
     job_done(&service->job);
     if (service->state_fd >= 0)
         (void)close(service->state_fd);
+    return true;
 }
 
 int service_run(const struct job_options *options)
@@ -139,9 +144,11 @@ int service_run(const struct job_options *options)
         code = run(&service);
         notify_send(&service.notify, "STOPPING=1");
     }
-    stop(&service);
+    bool freed = stop(&service);
     if (started)
         job_log(LOG_INFO, "stopped");
+    if (!freed)
+        _exit(code);
     interrupt_close(&service.interrupt);
     return code;
 }
