@@ -61,7 +61,10 @@ def results(broker):
 def unpacked():
     broker = harness.Broker(start=False, settings=SETTINGS)
     harness.run(["tar", "-C", broker.directory, "-xzf", FOLDER / "format7.tar.gz"])
-    return broker.start()
+    broker.start()
+    harness.wait_until(lambda: [row["state"] for row in sql(broker, "SELECT state FROM system.processors")] ==
+                       ["RUNNING"] * len(TABLES + STREAMS), what="the queries to run")
+    return broker
 
 
 def write():
