@@ -39,8 +39,9 @@ struct task_checkpoint_input positions_start(const struct processor *processor,
 }
 
 /* Return where a task without state begins to read a partition. A table is always read from its
- * start, because the task needs all of its rows. After a rewind, an internal topic is read from its
- * end, because the upstream processor writes its records again. */
+ * start, because the task needs all of its rows. So is an internal topic, whose writer may have
+ * committed before this task has. After a rewind, that topic is read from its end, because the
+ * upstream processor writes its records again. */
 static int64_t first_position(
     const struct processor *processor, size_t input, const struct log *log)
 {
@@ -48,7 +49,7 @@ static int64_t first_position(
     const struct processors_load *load = processor->change->load;
     if (load && load->rewind && settings->internal[input])
         return log->high_watermark;
-    if (settings->processor->inputs[input]->role != MR_IN_STREAM)
+    if (settings->processor->inputs[input]->role != MR_IN_STREAM || settings->internal[input])
         return log->start_offset;
     if (load && load->rewind)
         return rewind_position(load->rewind, log);
