@@ -280,12 +280,13 @@ static void list_tasks(struct listing *listing, const struct processor *processo
     list_health(listing, processor);
 }
 
-/* Return whether the reader has passed the end of a window whose rows are not committed yet. */
+/* Return whether all partitions of the reader have passed the end of a window whose rows are not
+ * committed yet. */
 static bool has_due_window(const struct processor *processor, const struct processor *reader)
 {
     int64_t time = reader->runner_count ? INT64_MAX : TASK_NO_TIME, due = INT64_MAX;
     for (size_t i = 0; i < reader->runner_count; i++)
-        time = int64_min(time, reader->runners[i]->committed_watermark);
+        time = int64_min(time, reader->runners[i]->slowest_time);
     for (size_t i = 0; i < processor->runner_count; i++)
         due = int64_min(due, processor->runners[i]->committed_due);
     return due <= time;

@@ -1,6 +1,7 @@
 /* See activity.h. */
 #include "processors/loop/activity.h"
 
+#include "processors/plugin/module.h"
 #include "protocol/base/numbers.h"
 #include "storage/platform/clock.h"
 
@@ -76,13 +77,16 @@ static bool update_silence(struct task_loop *loop, int64_t now)
 static int64_t idle_watermark(
     const struct task_loop *loop, int64_t now, int64_t wall_ms, int64_t *ret_due_ns)
 {
-    enum idle_advance advance = task_settings(loop->task)->idle_advance;
+    const struct task_settings *settings = task_settings(loop->task);
+    enum idle_advance advance = settings->idle_advance;
     int64_t to = newest_time(loop);
+    /* The tasks of a reader became idle idle.ms after their last record: see reader_time. */
+    int64_t before_ms = activity_follows_reader(settings) ? settings->idle_ms : 0;
     *ret_due_ns = INT64_MAX;
     if (advance == IDLE_NONE || (advance == IDLE_ELAPSED && to == TASK_NO_TIME))
         return TASK_NO_TIME;
     if (advance == IDLE_ELAPSED)
-        to += (now - loop->quiet_since_ns) / CLOCK_NS_PER_MS;
+        to += before_ms + (now - loop->quiet_since_ns) / CLOCK_NS_PER_MS;
     else
         to = wall_ms;
     if (loop->result->next_due > to)
@@ -253,6 +257,11 @@ bool activity_has_readers(const struct task_settings *settings)
     return writes;
 }
 
+bool activity_follows_reader(const struct task_settings *settings)
+{
+    return module_planned_tasks(settings->processor) && settings->internal[0];
+}
+
 /* Return how long after its end a window can close, or after its time a timer can fire. Their
  * results belong to the earlier time. */
 static int64_t results_delay(const struct task_settings *settings)
@@ -278,6 +287,26 @@ static int64_t silent_time(const struct task_loop *loop, int64_t now)
     return newest < due ? newest : due - 1;
 }
 
+/*
+ * Return the time that a task of a reader (MODULE_READER) states: the lowest time of its active
+ * partitions, or its newest time if it has none.
+ *
+ * The tasks after it must get the watermark that one task with all partitions would have. So unlike
+ * a watermark, this time goes back when a partition becomes active again, and it does not advance
+ * in a silence: the partitions of other tasks may not be silent.
+ */
+static int64_t reader_time(const struct task_loop *loop, bool silence)
+{
+    const mr_in_decl *const *declared = task_settings(loop->task)->processor->inputs;
+    int64_t low = INT64_MAX;
+    for (size_t i = 0; !silence && i < loop->request->input_count; i++) {
+        const struct task_request_input *given = &loop->request->inputs[i];
+        if (given->active && declared[given->input]->role == MR_IN_STREAM)
+            low = int64_min(low, task_input_clock(loop->task, i).time);
+    }
+    return low == INT64_MAX ? newest_time(loop) : low;
+}
+
 struct writer_statement activity_statement(
     const struct task_loop *loop, bool bounded, int64_t stated, int64_t now_ns)
 {
@@ -286,6 +315,11 @@ struct writer_statement activity_statement(
     struct writer_statement statement = { .task = task_index(loop->task),
         .time = stated,
         .slowest = slowest >= delay ? int64_min(slowest - delay, TASK_TIME_MAX) : TASK_NO_TIME };
+    if (settings->processor->flags & MODULE_READER && !bounded) {
+        statement.idle = now_ns >= activity_silence_ns(loop);
+        statement.time = reader_time(loop, statement.idle);
+        return statement;
+    }
     if (loop->result->next_due <= loop->result->progress.watermark)
         return statement; /* results up to the watermark are still to be written */
     int64_t time = loop->result->progress.watermark;

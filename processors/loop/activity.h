@@ -23,6 +23,8 @@ int64_t activity_wall_timer(struct task_loop *loop, int64_t now_ns, int64_t wall
 int64_t activity_silence_ns(const struct task_loop *loop);
 /* Return whether the task writes an internal topic, and so has to send its watermark there. */
 bool activity_has_readers(const struct task_settings *settings);
+/* Return whether the task gets its records from the reader of its query (MODULE_READER). */
+bool activity_follows_reader(const struct task_settings *settings);
 /* Return the watermark message that the task can send now, without task_count. `stated` is the time
  * in its last message, or TASK_NO_TIME. */
 struct writer_statement activity_statement(

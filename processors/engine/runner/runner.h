@@ -84,6 +84,7 @@ struct runner {
         bool made, idle, silent;
         int64_t time, at_ns;
     } announced, announcing;
+    int64_t slowest_time;         /* see writer_statement.slowest */
     struct out watermark_message; /* the control batch in `writes` */
     struct out saved_writers;     /* see runner_writers.c */
     struct list queries;          /* struct processors_query */

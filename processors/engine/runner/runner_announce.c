@@ -12,12 +12,13 @@
 
 enum { ANNOUNCE_MS = 100 };
 
-/* Return the message that the task can send now. */
-static struct writer_statement current_message(const struct runner *runner, int64_t now)
+/* Return the message that the task can send now, and update runner->slowest_time. */
+static struct writer_statement current_message(struct runner *runner, int64_t now)
 {
     struct writer_statement message =
         activity_statement(&runner->loop, runner->processor->bounded, runner->announced.time, now);
     message.task_count = (int32_t)runner->processor->runner_count;
+    runner->slowest_time = message.slowest;
     return message;
 }
 
@@ -58,6 +59,7 @@ void runner_add_watermark(struct runner *runner)
     struct writer_statement message = current_message(runner, now);
     bool is_due = !runner->announced.made || message.idle != runner->announced.idle ||
                   message.silent != runner->announced.silent ||
+                  message.time < runner->announced.time ||
                   now >= runner->announced.at_ns + ANNOUNCE_MS * CLOCK_NS_PER_MS;
     if (is_new(runner, &message) && is_due)
         add_message(runner, &message, now);
@@ -93,10 +95,11 @@ void runner_update_watermark(struct runner *runner, int64_t now)
     int64_t idle_ns = settings->idle_ms * CLOCK_NS_PER_MS;
     int64_t next_ns = runner->announced.at_ns + ANNOUNCE_MS * CLOCK_NS_PER_MS;
     struct writer_statement message = current_message(runner, now);
-    /* If the task is no longer idle, announce that at once, so that the readers wait for it
-     * again. */
-    bool wakes =
-        (runner->announced.idle || runner->announced.silent) && !message.idle && !message.silent;
+    /* If the task or one of its partitions is no longer idle, announce that at once, so that the
+     * readers wait for it again. */
+    bool wakes = (runner->announced.idle || runner->announced.silent ||
+                     message.time < runner->announced.time) &&
+                 !message.idle && !message.silent;
     bool is_due = wakes || !runner->announced.made || (!runner->loop.step_needed && now >= next_ns);
     if (is_new(runner, &message) && is_due && runner->commit == COMMIT_IDLE)
         commit_message(runner, &message, now);

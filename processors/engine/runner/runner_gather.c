@@ -6,7 +6,6 @@
  */
 #include "processors/engine/processor.h"
 #include "processors/engine/runner/runner.h"
-#include "processors/plugin/module.h"
 
 enum {
     GATHER_MS = 1000,        /* longest time between two steps */
@@ -39,8 +38,7 @@ static bool should_wait(const struct runner *runner)
 
 void runner_gather(struct runner *runner, int64_t now)
 {
-    const struct processor *processor = runner->processor;
-    if (!module_planned_tasks(processor->declaration) || !processor->settings.internal[0] ||
+    if (!activity_follows_reader(&runner->processor->settings) ||
         !task_loop_step_is_due(&runner->loop, now))
         return;
     if (now < runner->gathers_until_ns && should_wait(runner))

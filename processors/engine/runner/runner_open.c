@@ -119,6 +119,7 @@ static void runner_log(void *context, enum log_level level, const char *text)
 void runner_open_task(struct runner *runner)
 {
     runner->announced = (struct runner_announced){ .time = TASK_NO_TIME };
+    runner->slowest_time = TASK_NO_TIME;
     runner->saved_writers.len = 0;
     task_loop_init(&runner->loop, &runner->processor->settings, runner->index,
         (struct task_logger){ runner_log, runner, runner->owner->platform->clock });
