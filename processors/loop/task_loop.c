@@ -15,6 +15,7 @@ enum {
      * a lower one, so that a size that swings does not fill the log. */
     STATE_WARNING_BEGIN = 80,
     STATE_WARNING_END = 70,
+    LONG_RECORD_MS = 60000, /* a record that is continued for so long causes a warning */
 };
 
 void task_loop_init(struct task_loop *loop, const struct task_settings *settings, int32_t index,
@@ -193,9 +194,43 @@ static void report_retry(struct task_loop *loop)
     mem_free(text);
 }
 
+const struct task_checkpoint_input *task_loop_pending_input(const struct task_loop *loop)
+{
+    const struct task_checkpoint *progress = &loop->result->progress;
+    for (size_t i = 0; i < progress->input_count; i++) {
+        if (progress->inputs[i].pending.len)
+            return &progress->inputs[i];
+    }
+    return NULL;
+}
+
+/* Set or clear the warning about a record whose parts do not end. The watchdog can't see that,
+ * because each part returns. */
+static void count_parts(struct task_loop *loop, int64_t now_ns)
+{
+    const struct task_checkpoint_input *input = task_loop_pending_input(loop);
+    uint64_t records = loop->result->progress.counters.records;
+    struct task_loop_parts *parts = &loop->parts;
+    if (!input || !parts->steps || parts->records != records)
+        *parts = (struct task_loop_parts){ .records = records, .since_ns = now_ns };
+    parts->steps += input != NULL;
+    if (!input || now_ns < clock_after_ms(parts->since_ns, LONG_RECORD_MS)) {
+        warnings_clear(&loop->warnings, "long_record");
+        return;
+    }
+    uint16_t declared = loop->request->inputs[input - loop->result->progress.inputs].input;
+    task_loop_warn(loop, "long_record",
+        "a record of %s-%d is not finished after %lld s and %llu parts (MR_AGAIN); all other "
+        "records of its task wait",
+        task_settings(loop->task)->inputs[declared], input->partition,
+        (long long)((now_ns - parts->since_ns) / CLOCK_NS_PER_MS / 1000),
+        (unsigned long long)parts->steps);
+}
+
 enum task_status task_loop_end_step(struct task_loop *loop, int64_t now_ns)
 {
     const struct task_result *result = loop->result;
+    count_parts(loop, now_ns);
     loop->step_needed |= result->more || result->status == TASK_RETRY;
     if (result->status != TASK_RETRY) {
         loop->retry_ms = 0;

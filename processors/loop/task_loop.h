@@ -55,6 +55,11 @@ struct task_loop {
     struct warnings warnings; /* set by task_loop_warn; they end with the task */
     struct state_usage usage; /* after the last job */
     uint64_t retries;         /* how many steps in a row have ended with MR_RETRY */
+    struct task_loop_parts {  /* the record that is being continued (MR_AGAIN) */
+        uint64_t steps;       /* 0: there is none */
+        uint64_t records;     /* how many were processed before it */
+        int64_t since_ns;
+    } parts;
     /* Something has changed since the last step began. The owner can set this, too. */
     bool step_needed;
     int64_t not_before_ns; /* earliest start of the next step; the owner can raise it */
@@ -106,6 +111,8 @@ static inline bool task_loop_step_is_due(const struct task_loop *loop, int64_t n
 void task_loop_begin_step(struct task_loop *loop, int64_t wall_ms);
 /* Release the finished chunks, and log the plugin's lines. Call it after each job. */
 void task_loop_end_job(struct task_loop *loop);
+/* Return the input whose record the task is continuing (MR_AGAIN), or NULL. */
+const struct task_checkpoint_input *task_loop_pending_input(const struct task_loop *loop);
 /* Decide whether another step is needed, and when. Call it after task_loop_end_job for a TASK_STEP.
  * Returns the step's status. The owner must handle TASK_SEALED, TASK_FAILED and TASK_LOST. */
 enum task_status task_loop_end_step(struct task_loop *loop, int64_t now_ns);

@@ -11,7 +11,7 @@ static int judge_batch(mr_task *task, mr_batch *batch)
 {
     task->h->log(task, MR_LOG_DEBUG, "called");
     batch->next = verdict == MR_OK ? batch->n : 1;
-    return verdict;
+    return verdict == MR_AGAIN ? task->h->again(task, mr_bytes("", 0)) : verdict;
 }
 
 static const mr_processor judge = { sizeof(judge), MR_P_ONE_TASK, "judge", "1", "", ins, outs,
@@ -92,6 +92,24 @@ TEST(task_loop, retries_wait_twice_as_long_up_to_a_limit)
         LOG_DEBUG, LOG_WARNING, loop->result->reason, "1970-01-01T00:00:00.000Z");
     cr_assert(bytes_equal_text(bytes_of(fixture.log.data, fixture.log.len), expected));
     mem_free(expected);
+    end(&fixture);
+}
+
+TEST(task_loop, a_record_whose_parts_do_not_end_is_a_warning)
+{
+    struct fixture fixture;
+    struct task_loop *loop = &fixture.loop;
+    begin(&fixture);
+    add_chunk(loop, 0);
+    verdict = MR_AGAIN;
+    for (int64_t seconds = 100; seconds <= 160; seconds += 20) {
+        cr_assert_eq(loop->warnings.count, 0);
+        (void)step(loop, clock_after_ms(0, 1000 * seconds));
+    }
+    cr_assert(strstr(warnings_find(&loop->warnings, "long_record")->text, "60 s and 4 parts"));
+    verdict = MR_OK;
+    cr_assert_eq(step(loop, clock_after_ms(0, 200000)), TASK_SEALED);
+    cr_assert_eq(loop->warnings.count, 0);
     end(&fixture);
 }
 
