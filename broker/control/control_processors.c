@@ -174,8 +174,9 @@ static bool add_counters_before(void *response, const struct processors_info *in
     const char *name = json_string_value(json_object_get(response, "name"));
     if (name && strcmp(info->instance, name) == 0)
         (void)json_object_set_new(json_object_get(response, "before"), info->name,
-            json_pack("{s:I, s:I, s:I}", "records", (json_int_t)info->records, "emitted",
-                (json_int_t)info->emitted, "dead", (json_int_t)info->dead));
+            json_pack("{s:I, s:I, s:I, s:I, s:I}", "records", (json_int_t)info->records, "emitted",
+                (json_int_t)info->emitted, "late", (json_int_t)info->late, "dropped",
+                (json_int_t)info->dropped, "dead", (json_int_t)info->dead));
     return true;
 }
 

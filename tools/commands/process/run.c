@@ -147,15 +147,20 @@ static void print_result(const struct run *run)
         name = name ? name : one.processor;
         all.records += one.records;
         all.emitted += one.emitted;
+        all.late += one.late;
+        all.dropped += one.dropped;
         all.dead += one.dead;
         if (one.dead)
             out_printf(&notes, "bad records are in %s\n", one.dead_topic);
         mem_free(one.metrics);
     }
+    if (all.late)
+        out_printf(&notes, "%" PRIu64 " records came too late for their window\n", all.late);
     if (run->settings->common.json)
-        print_json(
-            json_pack("{s:s, s:I, s:I, s:I}", "name", name, "records", (json_int_t)all.records,
-                "emitted", (json_int_t)all.emitted, "dead", (json_int_t)all.dead));
+        print_json(json_pack("{s:s, s:I, s:I, s:I, s:I, s:I}", "name", name, "records",
+            (json_int_t)all.records, "emitted", (json_int_t)all.emitted, "dead",
+            (json_int_t)all.dead, "late", (json_int_t)all.late, "dropped",
+            (json_int_t)all.dropped));
     else
         terminal_print("%s: %" PRIu64 " records processed, %" PRIu64 " written\n%.*s", name,
             all.records, all.emitted, (int)notes.len, notes.len ? (const char *)notes.data : "");
