@@ -18,6 +18,7 @@ processors_sources = isolation_sources + files(
   'engine/listing.c',
   'engine/positions.c',
   'engine/processor.c',
+  'engine/processor_memory.c',
   'engine/processor_open.c',
   'engine/processor_plan.c',
   'engine/processor_state.c',

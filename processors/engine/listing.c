@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "processors/engine/processor.h"
+#include "processors/engine/processor_memory.h"
 #include "processors/engine/rescale/rescale.h"
 #include "processors/engine/runner/runner.h"
 #include "processors/plugin/targets.h"
@@ -53,6 +54,8 @@ static void list_runner_health(struct listing *listing, const struct runner *run
 /* List the warnings of the processor and of all its tasks, and the size of their state. */
 static void list_health(struct listing *listing, const struct processor *processor)
 {
+    const struct state_usage shortage = processor_memory_worst(processor);
+    state_usage_add(&listing->info.usage, &shortage);
     list_warnings(listing, &processor->warnings, -1);
     for (size_t i = 0; i < processor->runner_count; i++)
         list_runner_health(listing, processor->runners[i], (int32_t)i);

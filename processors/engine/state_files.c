@@ -3,6 +3,7 @@
 
 #include "processors/engine/runner/globals.h"
 #include "processors/engine/runner/runner.h"
+#include "processors/isolation/worker_process.h"
 #include "processors/state/disk/disk_files.h"
 #include "protocol/base/mem.h"
 
@@ -69,6 +70,7 @@ void state_files_delete(const struct processor *processor)
 void state_files_assign(const struct processor *processor, struct task *task)
 {
     size_t workers = processor->worker_count;
+    const struct worker_process *process = processor_worker(processor, task)->process;
     char *directory = processor_directory(processor);
     char *path = task_index(task) == TASK_GLOBAL
                      ? mem_printf("%s/global-%td", directory,
@@ -80,6 +82,7 @@ void state_files_assign(const struct processor *processor, struct task *task)
         .path = path,
         .tasks = (uint32_t)(((size_t)processor->task_count + workers - 1) / workers) +
                  globals_exist(processor),
+        .memory_max = process ? worker_process_memory_max(process) : 0,
         .seed = (uint64_t)clock_monotonic_ns(processor->owner->platform->clock),
     };
     task_use_disk(task, &disk);

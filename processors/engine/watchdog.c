@@ -9,6 +9,7 @@
 #include <stdio.h>
 
 #include "processors/engine/processor.h"
+#include "processors/engine/processor_memory.h"
 #include "processors/engine/runner/runner.h"
 #include "protocol/base/numbers.h"
 
@@ -160,6 +161,7 @@ static bool watch_processor(struct processor *processor, int64_t interval_ms)
     }
     if (!warns)
         warnings_clear(&processor->warnings, "stalled");
+    processor_warn_of_memory(processor);
     return busy;
 }
 

@@ -92,6 +92,7 @@ void message_open_write(struct task *task, struct out *out)
         out_u16(out, request->inputs[i].input);
     out_sized_text(out, task_disk(task)->path);
     out_u32(out, task_disk(task)->tasks);
+    out_u64(out, task_disk(task)->memory_max);
     out_u64(out, task_disk(task)->seed);
     task_checkpoint_write(&task_result(task)->progress, out);
 }
@@ -122,6 +123,7 @@ int message_open_read(struct cursor *from, const struct task_settings *settings,
     struct bytes path = cursor_sized(from);
     struct task_disk disk = { .access = access };
     disk.tasks = cursor_u32(from);
+    disk.memory_max = cursor_u64(from);
     disk.seed = cursor_u64(from);
     if (from->bad || index < TASK_GLOBAL || task_checkpoint_read(cursor_rest(from), &start))
         return -EBADMSG;

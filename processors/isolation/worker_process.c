@@ -324,6 +324,11 @@ const mr_module *worker_process_module(const struct worker_process *process)
     return process->module;
 }
 
+size_t worker_process_memory_max(const struct worker_process *process)
+{
+    return process->config.memory_max;
+}
+
 const char *worker_process_warning(const struct worker_process *process)
 {
     return process->warning[0] && !process->config.sql ? process->warning : NULL;

@@ -70,6 +70,8 @@ void worker_process_destroy(struct worker_process *process);
 /* Return what the plugin declares, checked by module_check and valid until worker_process_destroy.
  * Its callbacks are stubs that always fail. */
 const mr_module *worker_process_module(const struct worker_process *process);
+/* Return worker_process_config.memory_max. */
+size_t worker_process_memory_max(const struct worker_process *process);
 /* Return which limits of sandbox.h the process lacks, as "without ...", or NULL. */
 const char *worker_process_warning(const struct worker_process *process);
 /* Choose the processor of the module and its configuration. settings_init must already have

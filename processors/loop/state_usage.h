@@ -2,6 +2,7 @@
  * state_usage.h - the size of the state of one or more tasks, and how near it is to its limit.
  *
  * The limit of a task is state.disk.max. For state that can't move to disk, it is state.bytes.max.
+ * The engine adds memory.max, which the tasks of a worker process share.
  */
 #ifndef PROCESSORS_LOOP_STATE_USAGE_H
 #define PROCESSORS_LOOP_STATE_USAGE_H

@@ -25,13 +25,20 @@ enum {
     REPLAY_BYTES_MAX = 32 << 20,
     /* By default the tasks of a worker share this much, so that it stays within 256 MiB. */
     WORKER_BYTES = 192 << 20,
+    WORKER_OTHER_BYTES = 64 << 20, /* what they leave of a lower limit */
     TASK_BYTES_MIN = 16 << 20,
     STEP_BYTES_MIN = 1 << 20, /* a write batch may add this much, or 1/8 of the task's memory */
 };
 
 static size_t task_memory(const struct task *task)
 {
-    size_t share = WORKER_BYTES / (task->spill.config.tasks ? task->spill.config.tasks : 1);
+    const struct task_disk *config = &task->spill.config;
+    size_t all = WORKER_BYTES;
+    if (config->memory_max && config->memory_max < WORKER_BYTES + WORKER_OTHER_BYTES)
+        all = config->memory_max > WORKER_OTHER_BYTES
+                  ? (size_t)config->memory_max - WORKER_OTHER_BYTES
+                  : 0;
+    size_t share = all / (config->tasks ? config->tasks : 1);
     if (task->settings->has_state_bytes_max)
         return (size_t)task->settings->state_bytes_max;
     return share > TASK_BYTES_MIN ? share : TASK_BYTES_MIN;

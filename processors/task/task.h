@@ -263,9 +263,10 @@ struct task_result {
 
 /* Where a task keeps the state that does not fit into memory (spill.h). */
 struct task_disk {
-    const char *path; /* a directory for this task alone; NULL: a temporary one */
-    uint32_t tasks;   /* how many tasks share the default memory of a worker */
-    uint64_t seed;    /* differs each time the task is created */
+    const char *path;    /* a directory for this task alone; NULL: a temporary one */
+    uint32_t tasks;      /* how many tasks share the default memory of a worker */
+    uint64_t memory_max; /* the limit of that worker's process in bytes; 0: none */
+    uint64_t seed;       /* differs each time the task is created */
     enum task_disk_access {
         TASK_DISK_FREE,
         /* For a worker process, which at first can't write files. When the task needs them, its job

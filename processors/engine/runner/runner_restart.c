@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "processors/engine/processor_memory.h"
 #include "processors/engine/runner/runner.h"
 #include "processors/plugin/input_flags.h"
 #include "protocol/base/mem.h"
@@ -40,19 +41,11 @@ static bool is_passed(const struct task_loop *loop, const struct task_place *pla
     return input != SIZE_MAX && loop->result->progress.inputs[input].position > place->offset;
 }
 
-static bool has_pending_record(const struct task_checkpoint *progress)
-{
-    bool pending = false;
-    for (size_t i = 0; i < progress->input_count; i++)
-        pending |= progress->inputs[i].pending.len > 0;
-    return pending;
-}
-
 void runner_forget_skips(struct runner *runner)
 {
     size_t kept = 0;
     /* Deaths in different parts of a long record (MR_AGAIN) are not deaths at one place. */
-    if (runner->restarts.kills && has_pending_record(&runner->loop.result->progress))
+    if (runner->restarts.kills && task_loop_pending_input(&runner->loop))
         runner->restarts.kills = 0;
     for (size_t i = 0; i < runner->skip_count; i++) {
         const struct task_skip *skip = &runner->skips[i];
@@ -135,6 +128,15 @@ void runner_lost(struct runner *runner)
         return;
     }
     enum restart_action action = result->files_failed ? RESTART_AGAIN : count_death(runner);
+    const struct state_usage shortage = processor_memory_shortage(
+        runner->processor, processor_worker(runner->processor, runner->loop.task));
+    if (action != RESTART_AGAIN && shortage.limit) {
+        runner_fail(runner,
+            "%s%s, and the state in it takes %lld%% of memory.max: raise that, or lower "
+            "state.bytes.max",
+            result->reason, when, (long long)state_usage_percent(&shortage));
+        return;
+    }
     if (action == RESTART_FAIL) {
         runner_fail(runner, "%s%s; starting it again did not help", result->reason, when);
         return;
