@@ -64,6 +64,46 @@ def test_a_timer_that_crashes_becomes_a_dead_letter():
         assert "SIGABRT in `timer`" in headers["millrace.reason"], letter
 
 
+def test_timers_and_rows_on_disk_are_skipped_once():
+    good = [f"{letter}{n:0200}" for letter in "ac" for n in range(400)]
+    next_day = json.dumps({"key": "z", "value": "v", "timestamp": 100000000}) + "\n"
+    for callback, topic in ("timer", "out"), ("window", "rows"):
+        with harness.Broker({"log.retention.ms": -1}) as broker:
+            produce(broker, *good[:400], "b", *good[400:])
+            processors.load(broker, plugin(1), "ailing", abort=callback, state_bytes_max="64k", timer_grace_ms="1d",
+                            idle_advance="none")
+            wait_for(broker, lambda row: row["records"] == 801 and (row["state_size"] or {}).get("disk_bytes"), "files")
+            harness.millrace("produce", "in", "-J", "-q", broker=broker, input=2 * next_day)
+            harness.wait_until(lambda: says(broker, "consume", topic, "-F", "%k ").split() == good, what="the results")
+            row = wait_for(broker, lambda row: row["lag"] == 0, "the commit")
+            assert (row["dead"], row["deaths"], row["warnings"]) == (1, 3, []), row
+            assert says(broker, "consume", "ailing.dead", "-F", "%k") == "b"
+
+
+def test_a_scan_can_delete_its_rows_in_memory_and_on_disk():
+    sweep, keys = processors.build("sweep.c", DIRECTORY.name), [f"{n:0200}" for n in range(1000)]
+    with harness.Broker({"log.retention.ms": -1}) as broker:
+        produce(broker, *keys)
+        for memory in "64m", "64k":
+            words = ["process", "run", sweep, "--until-end", "--keep-state", "-n", f"sweep{memory}",
+                     "-c", f"state.bytes.max={memory}", "-c", f"output.out={memory}"]
+            for _ in range(2):  # the second run finds no rows
+                harness.millrace(*words, broker=broker)
+                assert says(broker, "consume", memory, "-F", "%k ").split() == keys
+
+
+def test_a_run_counts_its_own_late_and_dead_records():
+    with harness.Broker({"log.retention.ms": -1}) as broker:
+        counts = []
+        for keys in "abc", "d":  # the first run closes the windows of the second
+            produce(broker, *keys)
+            done = json.loads(run(broker, "timer", "--keep-state", "--json").stdout)
+            counts.append([done[name] for name in ("records", "emitted", "late", "dropped", "dead")])
+        assert counts == [[3, 5, 0, 0, 1], [1, 1, 2, 0, 0]], counts
+        produce(broker, "e")
+        assert b"2 records came too late" in run(broker, "timer", "--keep-state").stdout
+
+
 def test_other_crashes_are_failures():
     with harness.Broker({"log.retention.ms": -1}) as broker:
         produce(broker, "a", "b", "c")
@@ -179,6 +219,36 @@ def test_a_warning_comes_before_the_limit_of_state_that_cannot_move():
         growing.load(state_bytes_max="128k")
         assert "can't move to disk" in growing.warns_before("state.bytes.max")
         assert "state.bytes.max" in growing.grow_until(lambda row: row["state"] == "FAILED")["error"]
+
+
+def fill_memory(broker, megabytes, **config):
+    keys = "".join(f"{n:<4000}:\n" for n in range(250 * megabytes))
+    harness.millrace("produce", "keys", "-K", ":", "-q", broker=broker, input=keys)
+    processors.load(broker, tally(), "tally", **config)
+
+    def ended():
+        row = processors.listed(broker)["tally"]
+        return (row["lag"] == 0 or row["state"] == "FAILED" or row["dead"]) and row
+    return harness.wait_until(ended, what="the records")
+
+
+@harness.unsanitized
+def test_no_record_is_blamed_for_state_that_fills_the_worker():
+    with harness.Broker() as broker:
+        row = fill_memory(broker, 32, memory_max="32m", state_bytes_max="1g")
+        assert (row["state"], row["dead"], row["state_size"]["limit"]) == ("FAILED", 0, "memory.max"), row
+        assert "% of memory.max" in row["error"], row
+        warning, = harness.wait_until(lambda: processors.listed(broker)["tally"]["warnings"], what="the warning")
+        assert warning["kind"] == "memory", warning
+
+
+@harness.unsanitized
+def test_state_moves_to_disk_before_it_fills_the_worker():
+    with harness.Broker() as broker:
+        row = fill_memory(broker, 24, memory_max="100m")
+        assert (row["lag"], row["deaths"], row["warnings"]) == (0, 0, []), row
+        harness.wait_until(lambda: (processors.listed(broker)["tally"]["state_size"] or {}).get("disk_bytes"),
+                           what="the files")
 
 
 def test_a_processor_that_cannot_be_loaded_keeps_its_counters():

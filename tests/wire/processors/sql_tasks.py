@@ -64,7 +64,7 @@ def test_the_counters_and_the_state_are_those_of_all_tasks():
         broker.restart(crash=True)
         settle(broker, "many", 1000)
         found += sql(broker, f"{shown} WHERE name = 'many'")
-        assert found == [[1000, found[0][1], 0, 9, True, 0, 0]] * 3, found
+        assert found == [[1000, found[0][1], 0, 9, True, 0, 0]] * 3 and found[0][1] > 0, found
 
 
 def test_several_tasks_give_the_result_of_one():

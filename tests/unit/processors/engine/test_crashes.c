@@ -51,8 +51,14 @@ static int emit(mr_task *t, mr_buf key, const char *value)
     return mr_emit(t, 0, key, mr_bytes(value, strlen(value)));
 }
 
+enum { WAL_BYTES = 1 << 20, LARGE_ROWS = 400, LARGE_ROW_SIZE = 1500 };
+
+/* A timer whose key begins with '*' first puts more rows than one commit can have. */
 static int timer(mr_task *t, const mr_timer *due) MR_CB
 {
+    static const char padding[LARGE_ROW_SIZE];
+    for (uint32_t i = 0; *due->key.p == '*' && i < LARGE_ROWS; i++)
+        mr_put(t, 1, mr_bytes(&i, sizeof(i)), mr_bytes(padding, sizeof(padding)));
     return emit(t, due->key, "timer");
 }
 
@@ -78,6 +84,7 @@ MR_MODULE("crash", "1", "MIT")
     mr_output(p, 0, 0, "out")->partitions = 1;
     mr_win(p, 0, MR_WIN_TUMBLE, "second")->size_ms = 1000;
     mr_store(p, 0, MR_STORE_WINDOW_COUNT, "counts");
+    mr_store(p, 1, MR_STORE_KV, "large");
 }
 
 static struct engine engine;
@@ -107,6 +114,7 @@ static void run(bool dies, const char *setting, const char *keys, const char *va
     builtins[0] = mr_module_v0();
     engine_begin(&engine, 1, builtins);
     engine.config.run_task = dies ? run_dying : NULL;
+    engine.storage_config.wal_file_bytes = WAL_BYTES;
     engine_open(&engine);
     engine_make_topic(&engine, "in", 1);
     char *words = mem_strdup(keys), *rest = words;
@@ -153,6 +161,15 @@ TEST(crashes, timers_are_skipped_like_records)
         cr_assert(engine_has_logged(&engine, "was killed; the timer is skipped"));
         end(drops ? 0 : 2, drops ? 2 : 0, 6);
     }
+}
+
+TEST(crashes, a_skipped_timer_leaves_nothing_between_commits_through_the_journal)
+{
+    run(true, NULL, "*a *b! *c d! e", "t");
+    expect("out", "*a=timer *c=timer e=timer ");
+    cr_assert_eq(engine_end_offset(&engine, "crash-large-changelog", 0), 2 * LARGE_ROWS);
+    cr_assert_eq(engine_end_offset(&engine, "crash.dead", 0), 2);
+    end(2, 0, 6);
 }
 
 TEST(crashes, the_other_rows_of_a_window_keep_its_first_and_last_flag)

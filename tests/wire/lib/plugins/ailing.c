@@ -1,9 +1,9 @@
 /*
- * ailing.c - a processor that aborts in the callback that the setting `abort` names: `timer` (for
- * the key "b"), `merge`, `end` or `migrate`.
+ * ailing.c - a processor that aborts in the callback that the setting `abort` names: `timer` or
+ * `window` (for the key "b"), `merge`, `end` or `migrate`.
  *
- * Each record sets a timer, and adds to a hopping window and to a store. A record with the key
- * "retry" does so when the file that its value names exists. The key "stop" stops the process.
+ * Each record sets a timer, and adds to two windows and to a store. A record with the key "retry"
+ * does so when the file that its value names exists. The key "stop" stops the process.
  */
 #include <millrace/processor.h>
 
@@ -50,6 +50,7 @@ static int batch(mr_task *t, mr_batch *b) MR_CB
         mr_timer_at(t, r->key, 0, r->ts + 10);
         mr_win_merge(t, 0, mr_bytes("k", 1), mr_bytes("12345678", 8));
         mr_put(t, 1, r->key, r->value);
+        mr_win_add(t, 2, r->key, 1);
     }
     return MR_OK;
 }
@@ -76,7 +77,12 @@ static int merge(mr_acc *acc, mr_buf other) MR_CB
 
 static int window(mr_task *t, const mr_window *w, mr_rows *rows) MR_CB
 {
-    rows->next = rows->n;
+    for (const mr_row *row; (row = mr_next_row(rows));) {
+        if (is(row->key, "b"))
+            (void)abort_in(t, "window");
+        if (w->store == 2)
+            mr_emit(t, 1, row->key, row->key);
+    }
     return MR_OK;
 }
 
@@ -102,10 +108,13 @@ MR_MODULE("ailing", "1", "MIT")
     p->migrate = migrate;
     mr_input(p, 0, MR_IN_STREAM, "in");
     mr_output(p, 0, 0, "out");
+    mr_output(p, 1, 0, "rows");
     mr_win_decl *hop = mr_win(p, 0, MR_WIN_HOP, "hop");
     hop->size_ms = 10000;
     hop->step_ms = 1000;
     mr_store(p, 0, MR_STORE_WINDOW, "merged")->merge = merge;
     mr_store(p, 1, MR_STORE_KV, "values")->version = VERSION;
+    mr_win(p, 1, MR_WIN_TUMBLE, "day")->size_ms = 86400000;
+    mr_store(p, 2, MR_STORE_WINDOW_COUNT, "counts")->window = 1;
     mr_conf(p, 0, MR_STR, "abort")->dflt = "";
 }
