@@ -3,7 +3,7 @@
  *
  *     u8 status | u8 more | reason | i64 offset, u32 partition, u16 input, u64 item of failed_at
  *   | i64 watermark | i64 next_due | i64 next_wall_ms | u8 finished | u8 items_skipped
- *   | u64 lost lines | u32 lines × { u32 level | text }
+ *   | u8 release | u64 lost lines | u32 lines × { u32 level | text }
  *   | u32 metrics × { name | i64 value }
  *   | 3 × u64 sizes of the state | i64 restored_to of each store
  *   | u32 batches × { u32 target | u32 partition | u32 length }
@@ -51,6 +51,7 @@ void result_write(const struct task_result *result, struct out *out)
     out_u64(out, result->next_wall_ms);
     out_u8(out, result->finished);
     out_u8(out, result->items_skipped);
+    out_u8(out, (uint8_t)result->release);
     out_u64(out, result->lines_lost);
     out_u32(out, (uint32_t)result->line_count);
     for (size_t i = 0; i < result->line_count; i++) {
@@ -330,6 +331,7 @@ struct outcome {
     struct task_place failed_at;
     int64_t watermark, next_due, next_wall_ms;
     bool finished, items_skipped;
+    enum task_release release;
     struct task_checkpoint checkpoint;
 };
 
@@ -347,12 +349,14 @@ static void read_outcome(struct cursor *from, struct outcome *ret)
     ret->next_wall_ms = cursor_i64(from);
     ret->finished = cursor_u8(from);
     ret->items_skipped = cursor_u8(from);
+    ret->release = (enum task_release)cursor_u8(from);
 }
 
 static const char *check_outcome(
     struct task *task, enum task_job job, const struct outcome *outcome)
 {
-    if (outcome->status >= TASK_LOST || (outcome->status == TASK_SEALED && job != TASK_STEP))
+    if (outcome->status >= TASK_LOST || (outcome->status == TASK_SEALED && job != TASK_STEP) ||
+        outcome->release >= TASK_RELEASE_COUNT)
         return "an unknown status";
     if (!time_is_valid(outcome->watermark) ||
         outcome->watermark < task_result(task)->progress.watermark)
@@ -385,6 +389,7 @@ static void store_outcome(struct task *task, enum task_job job, const struct out
     result->next_wall_ms = outcome->next_wall_ms;
     result->finished = outcome->finished;
     result->items_skipped = outcome->items_skipped;
+    result->release = outcome->release;
     size_t len = outcome->reason.len;
     if (len >= sizeof(result->reason))
         len = sizeof(result->reason) - 1;

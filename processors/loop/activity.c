@@ -192,19 +192,48 @@ static int64_t slowest_time(const struct task_loop *loop, bool all)
     return slowest;
 }
 
-/* Set the time at which silent partitions hold the watermark. A producer whose clock is far ahead
- * does not shorten the hold. */
+/* Return the time up to which idle.hold.max lets the watermark pass a silent partition, or
+ * TASK_NO_TIME. A producer whose clock is far ahead does not shorten the hold. */
+static int64_t hold_end(const struct task_loop *loop, int64_t wall_ms)
+{
+    int64_t hold_ms = task_settings(loop->task)->idle_hold_ms;
+    int64_t leading = int64_min(leading_time(loop), wall_ms);
+    return hold_ms && leading >= hold_ms ? leading - hold_ms : TASK_NO_TIME;
+}
+
+/* Set the time at which silent partitions hold the watermark. */
 static void update_hold(struct task_loop *loop, int64_t wall_ms)
 {
-    int64_t hold_ms = task_settings(loop->task)->idle_hold_ms, due = loop->result->next_due;
-    if (!hold_ms)
+    if (!task_settings(loop->task)->idle_hold_ms)
         return;
-    int64_t held_to = slowest_time(loop, false), leading = int64_min(leading_time(loop), wall_ms);
-    if (leading >= hold_ms)
-        held_to = int64_max(held_to, leading - hold_ms);
+    int64_t held_to = int64_max(slowest_time(loop, false), hold_end(loop, wall_ms));
+    int64_t due = loop->result->next_due;
     if (due != INT64_MAX && loop->request->held_to < due && held_to >= due)
         loop->step_needed = true;
     loop->request->held_to = held_to;
+}
+
+/* Warn if the task has passed a partition to free its state. With idle.hold.max the warning stays
+ * until this partition has caught up; without it, passing a silent partition is normal. */
+static void report_release(struct task_loop *loop, int64_t wall_ms)
+{
+    static const char *const causes[TASK_RELEASE_COUNT] = {
+        [TASK_RELEASE_MEMORY] = "its state can't move to disk; raise state.bytes.max",
+        [TASK_RELEASE_DISK] = "its state takes more than half of state.disk.max; raise it",
+        [TASK_RELEASE_SESSIONS] = "a key has too many open sessions; if a partition is not used, "
+                                  "set idle.ms (in SQL: idle)",
+    };
+    enum task_release release = loop->result->release;
+    if (!release && !warnings_find(&loop->warnings, "silent_partitions"))
+        return;
+    bool passed = loop->result->progress.watermark >
+                  int64_max(slowest_time(loop, true), hold_end(loop, wall_ms));
+    if (passed && release)
+        task_loop_warn(loop, "silent_partitions",
+            "it has stopped waiting for silent partitions, so their records can be late: %s",
+            causes[release]);
+    else if (!passed || !task_settings(loop->task)->idle_hold_ms)
+        warnings_clear(&loop->warnings, "silent_partitions");
 }
 
 int64_t activity_update(struct task_loop *loop, int64_t now_ns, int64_t wall_ms)
@@ -212,6 +241,7 @@ int64_t activity_update(struct task_loop *loop, int64_t now_ns, int64_t wall_ms)
     bool silence = update_silence(loop, now_ns);
     int64_t next_ns = update_active(loop, now_ns, silence);
     update_hold(loop, wall_ms);
+    report_release(loop, wall_ms);
     loop->request->advance_to = TASK_NO_TIME;
     if (loop->result->next_due == INT64_MAX) {
         next_ns = INT64_MAX;

@@ -10,8 +10,9 @@
 
 #include "processors/loop/task_loop.h"
 
-/* Set which inputs are active, the times of its internal inputs, advance_to and held_to.
- * Returns when to update again if nothing else happens; INT64_MAX: never. */
+/* Set which inputs are active, the times of its internal inputs, advance_to, held_to and the
+ * warning "silent_partitions". Returns when to update again if nothing else happens; INT64_MAX:
+ * never. */
 int64_t activity_update(struct task_loop *loop, int64_t now_ns, int64_t wall_ms);
 /* Like activity_update, for a bounded run. In such a run, a writer of an internal topic is idle
  * only when it has finished, and an idle writer never holds the time back. */

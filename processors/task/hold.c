@@ -18,36 +18,44 @@ void task_note_sessions(struct task *task, struct bytes list)
     task->long_sessions |= list.len - largest > SESSIONS_BYTES_MAX;
 }
 
-/* Return whether the state that the watermark can free is large. This is true well before the task
- * is `crowded`, which would also affect partitions that are active. */
-static bool holds_much_state(const struct task *task)
+static bool store_expires(const struct task *task, const struct store_spec *spec)
 {
-    size_t all = 0, expiring = 0;
+    return spec->window ? spec->window->kind != MR_WIN_ALL
+                        : spec->ttl_ms || (task->timers && !spec->table);
+}
+
+/* Return whether state that the watermark can free takes more than a quarter of the memory that the
+ * other state leaves. Stores that can move to disk do not count, wherever their rows are now. */
+static bool holds_much_memory(const struct task *task)
+{
+    size_t expiring = 0;
     for (size_t i = 0; i < task->settings->store_count; i++) {
-        const struct store_spec *spec = task->stores[i].spec;
-        bool expires = spec->window ? spec->window->kind != MR_WIN_ALL
-                                    : spec->ttl_ms || (task->timers && !spec->table);
-        all += task->stores[i].rows->bytes;
-        expiring += expires ? task->stores[i].rows->bytes : 0;
+        if (!task_store_spills(task, i) && store_expires(task, task->stores[i].spec))
+            expiring += task->stores[i].rows->bytes;
     }
-    return all + 3 * expiring > (size_t)task->settings->state_bytes_max;
+    return task_store_bytes(task, false) + 3 * expiring > (size_t)task->settings->state_bytes_max;
+}
+
+static enum task_release find_release(const struct task *task)
+{
+    if (task->request.held_to == INT64_MAX)
+        return TASK_RELEASE_NONE;
+    if (task->long_sessions)
+        return TASK_RELEASE_SESSIONS;
+    if (holds_much_memory(task))
+        return TASK_RELEASE_MEMORY;
+    /* Files go on growing until a compaction drops the rows that were freed. */
+    bool much_disk = task->result.state.disk > (uint64_t)task->settings->state_disk_max / 2;
+    return much_disk ? TASK_RELEASE_DISK : TASK_RELEASE_NONE;
 }
 
 void task_set_hold(struct task *task)
 {
-    int64_t held_to = task->request.held_to;
-    bool releases = held_to != INT64_MAX && (task->long_sessions || holds_much_state(task));
-    const char *warning =
-        task->long_sessions
-            ? "a key has too many open sessions to wait for silent partitions any longer; their "
-              "records can now be late"
-            : "the state is too large to wait for silent partitions any longer; their records can "
-              "now be late. To wait longer, raise state.bytes.max";
+    enum task_release release = find_release(task);
+    /* The release may free enough, and unlike `crowded` it leaves active partitions alone. */
+    if (release && !task->result.release)
+        task->crowded = false;
+    task->result.release = task->crowded ? TASK_RELEASE_MEMORY : release;
+    task->held_to = release ? INT64_MAX : task->request.held_to;
     task->long_sessions = false;
-    task->held_to = releases ? INT64_MAX : held_to;
-    task->hold_released &= releases;
-    if (!releases || task->hold_released || task_update_watermark(task) <= held_to)
-        return;
-    task->hold_released = true;
-    task_host.log(&task->handle, MR_LOG_WARNING, warning);
 }

@@ -160,9 +160,7 @@ void task_note_old_row(struct task *task);
 
 /* ---- hold.c ---------------------------------------------------------------------------------- */
 
-/* Set task->held_to for a step. Silent partitions stop holding the watermark while the state that
- * time would free takes more than a quarter of the memory that the other state leaves, or while a
- * key has very many open sessions. */
+/* Set task->held_to and result.release for a step. Call it after `crowded` is set. */
 void task_set_hold(struct task *task);
 /* Note the sessions of a key that are written to the changelog. */
 void task_note_sessions(struct task *task, struct bytes list);

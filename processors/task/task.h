@@ -31,8 +31,9 @@
  *   the far future must be confirmed first (partition_clock.h). The watermark is the lowest time of
  *   all active partitions; tables count only if their changes are passed to the plugin. It never
  *   goes back. A window closes, and an event timer fires, between two records: right before the
- *   record that raises the watermark to its time plus its grace. (With a module that does not need
- *   version 0.2: right after this record.)
+ *   record that raises the watermark to its time plus its grace (of a timer: timer.grace.ms). With
+ *   a module that does not need version 0.2, it is right after this record.
+ *   While a record is continued in later write batches (pending.c), the watermark stands still.
  *   The time of an internal topic does not follow its records, but the times of the tasks that
  *   write it (processors/loop/writers.h). It advances between two steps, so a window or a timer can
  *   come after records with a later time.
@@ -42,12 +43,14 @@
  *   record for idle.ms, none is active (a silence). The first record after a silence makes all
  *   partitions active again, because the others may have records of the same burst. A partition
  *   with an open transaction, or whose end is not known, is always active.
- *   If open windows take too much memory (state.bytes.max), only partitions with new records count.
+ *   If open windows take too much memory (state.bytes.max) and can't move to disk, only partitions
+ *   with new records count.
  *   If no result waits for a time (plugin/idle_settings.h), a silence does not advance the time,
  *   and a partition of a stream holds the watermark back even when it is not active, also through
  *   internal topics. So that state is freed in the end, the watermark follows the newest time at a
- *   distance of at most idle.hold.max, and the hold is released while the state that it keeps is
- *   large (see task_set_hold). Records whose windows have closed then are counted as late.
+ *   distance of at most idle.hold.max, and the hold is released before the state reaches a limit.
+ *   Records whose windows have closed then are counted as late. If the size of the state makes a
+ *   task pass a partition, the result says why (enum task_release), and the loop sets a warning.
  * LOOKUPS
  *   If a processor has a stream and a table, and one of them is an internal topic, then a record
  *   also waits for older records that the writers of this topic have yet to write. The records of
@@ -63,8 +66,8 @@
  *
  * So the contents of each window, and which records are late, depend only on the contents of the
  * input partitions. They do not depend on the order in which partitions are read, or on batch
- * boundaries, write batches or restarts. The only exception are windows that closed while a
- * partition was not active: its later records are too late for them.
+ * boundaries, write batches or restarts. The only exception are windows that closed without a
+ * silent partition: its later records are too late for them.
  *
  * If all input records are stored before they are processed, the order of the records in each
  * output partition depends only on the input, too.
@@ -194,7 +197,7 @@ struct task_request {
     struct task_request_input {
         uint16_t input;  /* index in mr_processor.inputs; constant */
         bool internal;   /* it is an internal topic; constant */
-        bool active;     /* see TIME; always true while the task has chunks of this input */
+        bool active;     /* see SILENT PARTITIONS; true while the task has chunks of it */
         bool stored;     /* the log has records that the task has not received yet */
         int64_t skip_to; /* skip the records before this offset, because they were deleted */
         int64_t time;    /* for an internal topic: the lowest time of the tasks that write it */
@@ -227,6 +230,15 @@ struct task_state_size {
     uint64_t disk;        /* see state.disk.max */
 };
 
+/* Why a step has not waited for partitions without new records: see SILENT PARTITIONS. */
+enum task_release {
+    TASK_RELEASE_NONE,
+    TASK_RELEASE_MEMORY,   /* state that can't move to disk takes much of state.bytes.max */
+    TASK_RELEASE_DISK,     /* the files take more than half of state.disk.max */
+    TASK_RELEASE_SESSIONS, /* a key has very many open sessions */
+    TASK_RELEASE_COUNT,    /* number of values */
+};
+
 /* What the last job has done, and how far the task has come. */
 struct task_result {
     enum task_status status;
@@ -253,7 +265,8 @@ struct task_result {
     struct task_checkpoint progress;
     /* the watermark at which the next window closes or event timer fires; INT64_MAX: none */
     int64_t next_due;
-    int64_t next_wall_ms; /* wall-clock time of the next timer; INT64_MAX: none */
+    int64_t next_wall_ms;      /* wall-clock time of the next timer; INT64_MAX: none */
+    enum task_release release; /* of the last step */
     struct task_state_size state;
     bool files_failed; /* TASK_LOST: its files have failed, and no plugin is at fault */
     /* For each store: the changelog records before this offset need not be restored; 0 at first. If

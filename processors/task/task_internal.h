@@ -143,7 +143,6 @@ struct task {
     /* The open windows take much memory, so inputs without new records don't hold them open. */
     bool crowded;
     int64_t held_to;    /* request.held_to, unless the hold is released: see task_set_hold */
-    bool hold_released; /* this has been logged */
     bool long_sessions; /* the last write batch had a key with very many open sessions */
     /* The number of inputs that count for the watermark and have a time below `boundary`. `behind`
      * is the number now, and `array_behind` the number after the whole array is processed.

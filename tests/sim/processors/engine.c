@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "processors/state/disk/disk_files.h"
+#include "processors/task/checkpoint.h"
 #include "protocol/base/mem.h"
 #include "tests/sim/machine/reading.h"
 
@@ -57,8 +59,10 @@ void engine_begin(struct engine *engine, uint64_t seed, const mr_module *const *
     engine->storage_config.dir = "/data";
     /* no retention, because the records of tests have timestamps in 1970 */
     engine->storage_config.defaults.retention_ms = -1;
-    engine->config =
-        (struct processors_config){ .dir = "/data", .default_partitions = 4, .builtins = builtins };
+    CHECK(disk_files_create_temporary(&engine->dir) == 0);
+    engine->config = (struct processors_config){
+        .dir = engine->dir, .default_partitions = 4, .builtins = builtins
+    };
     workers_inline_init(&engine->workers, &engine->sim.work);
 }
 
@@ -100,6 +104,8 @@ void engine_end(struct engine *engine)
     destroy(engine);
     sim_done(&engine->sim);
     out_done(&engine->said);
+    CHECK(disk_files_remove(engine->dir) == 0);
+    mem_free(engine->dir);
 }
 
 struct ending {
@@ -129,6 +135,18 @@ int engine_stop(struct engine *engine)
     destroy(engine);
     sim_restart(&engine->sim);
     return ending.status;
+}
+
+enum engine_ending engine_restart(struct engine *engine, struct random *random)
+{
+    enum engine_ending how = (enum engine_ending)random_below(random, ENGINE_ENDINGS);
+    if (how == ENGINE_STOP) {
+        CHECK(engine_stop(engine) == 0);
+        engine_open(engine);
+    } else {
+        engine_crash(engine, how == ENGINE_POWER_CUT);
+    }
+    return how;
 }
 
 bool engine_turn(struct engine *engine)
@@ -490,6 +508,7 @@ static bool look_at(void *context, const struct processors_info *info)
         .failed_offset = info->failed_topic ? info->failed_offset : -1 };
     (void)snprintf(to->state, sizeof(to->state), "%s", info->state);
     (void)snprintf(to->error, sizeof(to->error), "%s", info->error ? info->error : "");
+    (void)snprintf(to->warning, sizeof(to->warning), "%s", info->warning ? info->warning : "");
     for (size_t i = 0; i < info->position_count && i < ARRAY_COUNT(to->positions); i++)
         to->positions[to->position_count++] = info->positions[i].position;
     return false;
@@ -500,6 +519,37 @@ struct engine_info engine_info(struct engine *engine, const char *name)
     struct asking asking = { .name = name };
     processors_each(engine->processors, look_at, &asking);
     return asking.info;
+}
+
+bool engine_has_files(const struct engine *engine, const char *name)
+{
+    char *path = mem_printf("%s/state/%s.tasks", engine->dir, name);
+    bool exists = disk_files_exist(path);
+    mem_free(path);
+    return exists;
+}
+
+static bool note_unfinished(void *context, struct bytes key, struct bytes value, uint64_t lsn)
+{
+    struct engine_unfinished *found = context;
+    struct task_checkpoint checkpoint;
+    if (memmem(key.data, key.len, "/journal", strlen("/journal"))) {
+        found->journal = true;
+    } else if (task_checkpoint_read(value, &checkpoint) == 0) {
+        for (size_t i = 0; i < checkpoint.input_count; i++)
+            found->record |= checkpoint.inputs[i].pending.len > 0;
+        task_checkpoint_done(&checkpoint);
+    }
+    return true;
+}
+
+struct engine_unfinished engine_unfinished(const struct engine *engine, const char *name)
+{
+    struct engine_unfinished found = { 0 };
+    char *prefix = mem_printf("%s/", name);
+    store_each(engine->storage, STORE_TASK, bytes_text(prefix), note_unfinished, &found);
+    mem_free(prefix);
+    return found;
 }
 
 bool engine_has_logged(const struct engine *engine, const char *text)

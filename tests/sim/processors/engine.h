@@ -22,6 +22,7 @@ struct engine {
     struct storage *storage;
     struct processors *processors;
     struct workers_inline workers;
+    char *dir; /* a real directory for state on disk, which crashes leave as it is */
     struct out said;
     size_t in_flight; /* number of write batches of the test that are not acknowledged yet */
     struct list flights;
@@ -43,6 +44,10 @@ void engine_crash(struct engine *engine, bool power);
 /* Stop processors and storage. Returns -ETIMEDOUT if processors_stop does. Call engine_open or
  * engine_end next. */
 int engine_stop(struct engine *engine);
+
+enum engine_ending { ENGINE_KILL, ENGINE_POWER_CUT, ENGINE_STOP, ENGINE_ENDINGS };
+/* End the process in a random way, and start it again. */
+enum engine_ending engine_restart(struct engine *engine, struct random *random);
 
 /* Run one turn of the loop. Returns false if there is nothing left to do. */
 bool engine_turn(struct engine *engine);
@@ -85,7 +90,7 @@ int engine_replace(struct engine *engine, const char *file, const char *name,
 /* The description of a processor. `state` is "" if there is no such processor. Its texts are valid
  * until the next call. */
 struct engine_info {
-    char state[16], error[PROCESSORS_ERROR_SIZE];
+    char state[16], error[PROCESSORS_ERROR_SIZE], warning[PROCESSORS_ERROR_SIZE];
     int64_t lag, watermark, last_commit_ms, failed_offset;
     int32_t tasks;
     uint32_t deaths;
@@ -94,6 +99,14 @@ struct engine_info {
     size_t position_count;
 };
 struct engine_info engine_info(struct engine *engine, const char *name);
+/* Return whether a task of the processor has moved state to disk. */
+bool engine_has_files(const struct engine *engine, const char *name);
+/* Which work that takes several commits the tasks of a processor have begun, and not finished. */
+struct engine_unfinished {
+    bool journal; /* see runner/journal.h */
+    bool record;  /* see task/pending.c */
+};
+struct engine_unfinished engine_unfinished(const struct engine *engine, const char *name);
 bool engine_has_logged(const struct engine *engine, const char *text);
 
 #endif

@@ -111,26 +111,63 @@ TEST(activity, settings_say_how_long_a_silent_partition_counts)
     }
 }
 
-TEST(activity, the_hold_ends_before_the_state_is_too_large)
+/* Fill windows of partition 0 with far more than 64 KiB of words, which hardly compress. Returns
+ * the time after them. */
+static int64_t fill_windows(struct engine *engine)
+{
+    enum { WINDOWS = 12, WORDS = 100, WORD_SIZE = 200 };
+    struct random random = random_seeded(1);
+    char line[WORDS * WORD_SIZE];
+    advance(engine, 0);
+    for (int64_t window = 1; window <= WINDOWS; window++) {
+        for (size_t i = 0; i < sizeof(line); i++)
+            line[i] = (char)(i % WORD_SIZE ? 'a' + random_below(&random, 26) : ' ');
+        line[sizeof(line) - 1] = '\0';
+        produce(engine, 0, 10000 * window, line);
+        engine_pass(engine, 1000);
+    }
+    advance(engine, INT64_C(10000) * (WINDOWS + 1));
+    return INT64_C(10000) * (WINDOWS + 1);
+}
+
+TEST(activity, state_on_disk_does_not_end_the_hold)
 {
     static const char *const settings[] = { "window.ten.emit=changes", "state.bytes.max=64k",
         NULL };
     for (size_t way = 0; way < ARRAY_COUNT(both_ways); way++) {
         struct engine *engine = begin_loaded(way, settings);
-        advance(engine, 0);
-        for (int64_t i = 1; i <= 120; i++) {
-            produce(engine, 0, 10000 * i, "go");
-            engine_pass(engine, 1000);
-        }
-        cr_assert(engine_has_logged(engine, "too large to wait for silent partitions"), "%s: %s",
-            both_ways[way].name, engine_info(engine, both_ways[way].name).error);
+        (void)fill_windows(engine);
+        cr_assert(engine_has_files(engine, both_ways[way].name));
         produce(engine, 1, 2000, "go");
         engine_pass(engine, 1000);
         struct engine_info info = engine_info(engine, both_ways[way].name);
-        cr_assert_str_eq(info.state, "RUNNING", "%s", info.error);
-        cr_assert_eq(info.late, 1);
+        cr_assert_str_empty(info.warning);
+        cr_assert_eq(info.late, 0);
+        cr_assert(has_result(engine, "go=0000000: 3"), "%s", info.error);
         end(engine);
     }
+}
+
+TEST(activity, the_hold_ends_with_a_warning_before_the_files_are_too_large)
+{
+    static const char *const settings[] = { "window.ten.emit=changes", "state.bytes.max=64k",
+        "state.disk.max=400k", NULL };
+    struct engine *engine = begin_loaded(0, settings);
+    int64_t now = fill_windows(engine);
+    produce(engine, 1, 2000, "go");
+    engine_pass(engine, 1000);
+    struct engine_info info = engine_info(engine, "single");
+    cr_assert_str_eq(info.state, "RUNNING", "%s", info.error);
+    cr_assert(strstr(info.warning, "late: its state takes more than half"), "%s", info.warning);
+    cr_assert_eq(info.late, 1);
+
+    for (int32_t partition = 1; partition < PARTITIONS; partition++) {
+        produce(engine, partition, now, "go");
+        produce(engine, partition, now, "go"); /* confirms the first time of a partition */
+    }
+    engine_pass(engine, 1000);
+    cr_assert_null(strstr(engine_info(engine, "single").warning, "silent partitions"));
+    end(engine);
 }
 
 TEST(activity, the_hold_ends_before_a_key_has_too_many_sessions)
@@ -154,7 +191,7 @@ TEST(activity, the_hold_ends_before_a_key_has_too_many_sessions)
         engine_pass(engine, 30000);
     }
     advance(engine, INT64_C(2000) * BATCH * BATCHES);
-    cr_assert(engine_has_logged(engine, "too many open sessions"));
+    cr_assert(strstr(engine_info(engine, "visits").warning, "too many open sessions"));
     end(engine);
 }
 

@@ -258,6 +258,34 @@ TEST(task_time, closes_windows_before_they_take_too_much_memory)
     end_world(world);
 }
 
+/* Partition 3 has no records. It either is active, or holds the watermark although it is not. */
+TEST(task_time, says_when_it_passes_a_partition_to_free_memory)
+{
+    mr_processor processor = counter;
+    processor.window = only_window;
+    struct setting small = { "state.bytes.max", "256k" };
+    for (int holds = 0; holds < 2; holds++) {
+        struct world *world = mem_alloc(sizeof(*world));
+        enum task_release release = TASK_RELEASE_NONE;
+        world_begin(world, &processor, &small, 1, 1);
+        world_start(world);
+        world->task->request.held_to = holds ? 0 : INT64_MAX;
+        world->task->request.inputs[3].active = !holds;
+        for (int i = 0; world->task->watermark <= 0; i++) {
+            char value[16];
+            cr_assert_lt(world->task->result.state.memory, holds ? 80 << 10 : 160 << 10);
+            (void)snprintf(value, sizeof(value), "%d", i);
+            produce_one(world, i % 3, 1000 + i, value);
+            cr_assert_eq(world_step(world, 100), TASK_SEALED);
+            release = world->task->result.release;
+            world_commit(world);
+        }
+        cr_assert_eq(release, TASK_RELEASE_MEMORY);
+        cr_assert_eq(world->task->counters.late, 0);
+        end_world(world);
+    }
+}
+
 /* ---- times that the plugin sets -------------------------------------------------------------- */
 
 static int emit_twice(mr_task *t, mr_batch *b)
