@@ -105,12 +105,19 @@ test('sim_operators', sim_operators, suite: 'sim', args: ['1', part == 1 ? '6' :
 
 # Windows and joins equal a model while producers pause, are cut off and use transactions;
 # `build/tests/sim/sim_time FIRST-SEED COUNT`.
-time_lib = static_library('time_plugin', 'processors/time_plugin.c', include_directories: processor_include,
-  c_args: ['-Dmr_module_v0=time_module'], build_by_default: false)
+time_lib = static_library('time_plugin', 'processors/time_plugin.c',
+  include_directories: [processor_include, root_include], c_args: ['-Dmr_module_v0=time_module'],
+  build_by_default: false)
 sim_time = executable('sim_time', 'processors/sim_time.c', link_with: time_lib, dependencies: [engine_dep],
   build_by_default: false)
 test('sim_time', sim_time, suite: 'sim', args: ['1', '2'], timeout: 300)
 test('sim_time_long', sim_time, suite: 'long', args: ['3', '100'], timeout: 1800)
+
+# Joins of tables equal a model although their changes take several commits;
+# `build/tests/sim/sim_joins FIRST-SEED COUNT`.
+sim_joins = executable('sim_joins', 'processors/sim_joins.c', dependencies: [engine_dep], build_by_default: false)
+test('sim_joins', sim_joins, suite: 'sim', args: ['1', '2'], timeout: 300)
+test('sim_joins_long', sim_joins, suite: 'long', args: ['3', '40'], timeout: 1800)
 
 # A whole broker with its clients; `build/tests/sim/sim_broker FIRST-SEED COUNT STEPS [--verbose]`.
 cluster_lib = static_library('cluster', ['machine/seeds.c', 'broker/assignor.c', 'broker/client.c',

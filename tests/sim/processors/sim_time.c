@@ -6,7 +6,8 @@
  * Devices send two streams of events, each to a partition of its own, while windows and joins run:
  * in SQL and in plugins, with one task and with many. The devices pause, alone and all together,
  * and use transactions that stay open for long and may abort. One partition stays empty. Meanwhile
- * the process is killed, loses power or stops.
+ * the process is killed, loses power or stops, also while a plugin passes on a large event in
+ * several commits. With an even seed, tasks have so little memory that state moves to disk.
  *
  * The topics `a` and `b` get each event at once; final results are computed from them. The topics
  * `c` and `d` get the same events, but their devices are often cut off, and send their buffers
@@ -20,6 +21,8 @@
 
 #include "tests/sim/processors/engine.h"
 #include "tests/sim/processors/time_model.h"
+#include "tests/sim/processors/time_plugin.h"
+#include "tests/sim/processors/totals.h"
 
 enum {
     STREAMS = 2,
@@ -27,7 +30,8 @@ enum {
     RUN_MS = 200000,
     DISORDER_MS = 1500, /* less than the grace of all queries */
     LATE_MS = 60000,
-    TIME_UNIT_MS = 7, /* so that no two events are exactly a gap apart */
+    WAL_BYTES = 256 << 10, /* a commit is then smaller than a large event */
+    TIME_UNIT_MS = 7,      /* so that no two events are exactly a gap apart */
 };
 
 const mr_module *time_module(void);
@@ -70,8 +74,21 @@ static const struct result {
     { "left_pairs", model_left_join, false, "STREAM", JOIN("a", "LEFT", "b") },
 };
 
-enum total { SEEDS, KILLS, POWERS, STOPS, PAUSES, CUTS, COMMITS, ABORTS, LATE, RESULTS, TOTALS };
-static const char *const total_names[TOTALS] = { "seeds", "kills", "power cuts", "clean stops",
+enum total {
+    SEEDS = ENGINE_ENDINGS,
+    IN_JOURNAL,
+    IN_RECORD,
+    ON_DISK,
+    PAUSES,
+    CUTS,
+    COMMITS,
+    ABORTS,
+    LATE,
+    RESULTS,
+    TOTALS,
+};
+static const char *const total_names[TOTALS] = { "kills", "power cuts", "clean stops", "seeds",
+    "crashes with a journal", "crashes within a record", "queries with files",
     "pauses of all devices", "devices cut off", "commits", "aborts", "late events", "results" };
 
 struct device {
@@ -122,10 +139,12 @@ static void commit_event(struct run *run, struct device *device, struct timed_ev
     run->late += event.key == LATE_KEY;
 }
 
-static void measure(struct run *run, struct device *device, int key, int64_t age_ms)
+static void measure(
+    struct run *run, struct device *device, int key, int64_t age_ms, enum event_size size)
 {
+    int64_t id = random_between(&run->random, 1, (INT64_C(1) << ID_BITS) - 1);
     const struct timed_event event = { (now_ms(run) - age_ms) / TIME_UNIT_MS * TIME_UNIT_MS,
-        random_between(&run->random, 1, INT64_C(1) << 40), (char)key };
+        (int64_t)size << ID_BITS | id, (char)key };
     send_event(run, device, punctual[device->stream], event, device->open_until);
     if (device->open_until)
         events_add(&device->open, event);
@@ -140,9 +159,9 @@ static void measure_some(struct run *run, struct device *device)
     bool late = device->stream == 0 && random_chance(random, 1, 15);
     for (int i = 0; i < 1 + late; i++)
         measure(run, device, 'a' + (int)random_below(random, KEYS),
-            random_between(random, 0, DISORDER_MS));
+            random_between(random, 0, DISORDER_MS), EVENT_SMALL);
     if (late)
-        measure(run, device, LATE_KEY, LATE_MS);
+        measure(run, device, LATE_KEY, LATE_MS, EVENT_SMALL);
 }
 
 static void end_transaction(struct run *run, struct device *device)
@@ -198,11 +217,12 @@ static void load(struct run *run, const char *file, const char *name, const char
 
 static void load_all(struct run *run)
 {
-    static const char *const early[] = { "input.a=c", "window.hop.emit=changes",
+    const char *memory = run->seed % 2 ? NULL : "state.bytes.max=64k";
+    const char *const early[] = { "input.a=c", "window.hop.emit=changes",
         "window.session.emit=changes", "output.alone-hops=alone-hops-early",
         "output.alone-sessions=alone-sessions-early", "output.many-hops=many-hops-early",
-        "output.many-sessions=many-sessions-early", NULL };
-    load(run, "builtin:time", NULL, NULL);
+        "output.many-sessions=many-sessions-early", memory, NULL };
+    load(run, "builtin:time", NULL, (const char *const[]){ memory, NULL });
     load(run, "builtin:time", "early", early);
     for (size_t i = 0; i < ARRAY_COUNT(results); i++) {
         struct out script = { 0 };
@@ -214,25 +234,44 @@ static void load_all(struct run *run)
         out_printf(
             &script, "CREATE %s %s %s;", results[i].kind, results[i].topic, results[i].query);
         out_bytes(&script, "", 1);
-        load(run, "builtin:sql", NULL, (const char *const[]){ (char *)script.data, NULL });
+        load(run, "builtin:sql", NULL, (const char *const[]){ (char *)script.data, memory, NULL });
         out_done(&script);
+    }
+}
+
+/* Let a device send a large event. Unless its transaction holds the event back, run until `split`
+ * is in the middle of it. */
+static void begin_large_event(struct run *run)
+{
+    struct random *random = &run->random;
+    struct device *device = &run->devices[STREAMS * random_below(random, DEVICES)];
+    measure(run, device, 'a' + (int)random_below(random, KEYS), 0,
+        (enum event_size)random_between(random, EVENT_AT_ONCE, EVENT_IN_PARTS));
+    while (!device->open_until) {
+        struct engine_unfinished work = engine_unfinished(&run->engine, "split");
+        if (work.journal || work.record)
+            return;
+        CHECK(engine_turn(&run->engine));
     }
 }
 
 /* End the process at a random point after the devices have got their acknowledgements. */
 static void end_a_life(struct run *run)
 {
+    bool large = random_chance(&run->random, 3, 4);
+    if (large)
+        begin_large_event(run);
     while (run->engine.in_flight)
         CHECK(engine_turn(&run->engine));
-    engine_pass(&run->engine, random_between(&run->random, 0, 8));
-    enum total how = (enum total)random_between(&run->random, KILLS, STOPS);
-    if (how == STOPS) {
-        CHECK(engine_stop(&run->engine) == 0);
-        engine_open(&run->engine);
-    } else {
-        engine_crash(&run->engine, how == POWERS);
-    }
+    if (!large)
+        engine_pass(&run->engine, random_between(&run->random, 0, 8));
+    for (uint64_t turns = random_below(&run->random, 20); turns > 0; turns--)
+        (void)engine_turn(&run->engine);
+    struct engine_unfinished work = engine_unfinished(&run->engine, "split");
+    enum engine_ending how = engine_restart(&run->engine, &run->random);
     run->totals[how]++;
+    run->totals[IN_JOURNAL] += work.journal && how != ENGINE_STOP;
+    run->totals[IN_RECORD] += work.record && how != ENGINE_STOP;
 }
 
 static void live(struct run *run)
@@ -241,7 +280,7 @@ static void live(struct run *run)
     for (int64_t end = now_ms(run) + RUN_MS; now_ms(run) < end;) {
         for (size_t i = 0; i < ARRAY_COUNT(run->devices); i++)
             act(run, &run->devices[i]);
-        if (random_chance(random, 1, 40))
+        if (random_chance(random, 1, 25))
             end_a_life(run);
         bool pause = random_chance(random, 1, 60);
         engine_pass(&run->engine, random_between(random, 0, pause ? 30000 : 1200));
@@ -307,6 +346,7 @@ static int compare(struct run *run, const struct result *result)
             result->topic, same ? "results of the future" : "other results", got.count,
             expected.count, engine_info(&run->engine, result->topic).error);
     run->totals[RESULTS] += got.count;
+    run->totals[ON_DISK] += engine_has_files(&run->engine, result->topic);
     mem_free(expected.all);
     mem_free(got.all);
     return !same || !past;
@@ -345,11 +385,15 @@ static int compare_all(struct run *run)
 
 /* ---- the program ----------------------------------------------------------------------------- */
 
-static int perform(struct run *run)
+static int perform(uint64_t seed, uint64_t *totals)
 {
     const mr_module *const builtins[] = { time_module(), NULL };
+    struct run *run = mem_zalloc(1, sizeof(*run));
     struct engine *engine = &run->engine;
+    run->seed = seed;
+    run->totals = totals;
     engine_begin(engine, run->seed, builtins);
+    engine->storage_config.wal_file_bytes = WAL_BYTES;
     engine->sim.faults.latency_max_ns = 2000000;
     engine->sim.faults.cold_read = 2000;
     run->random = random_seeded(run->seed ^ 0x71e3);
@@ -365,29 +409,14 @@ static int perform(struct run *run)
     int status = compare_all(run);
     for (int i = 0; i < STREAMS; i++)
         mem_free(run->committed[i].all);
+    totals[SEEDS]++;
     engine_end(engine);
+    mem_free(run);
     return status;
 }
 
 int main(int argc, char **argv)
 {
-    uint64_t first = argc > 1 ? strtoull(argv[1], NULL, 10) : 1;
-    uint64_t count = argc > 2 ? strtoull(argv[2], NULL, 10) : 10;
     uint64_t totals[TOTALS] = { 0 };
-    int status = 0;
-    for (uint64_t seed = first; status == 0 && seed < first + count; seed++) {
-        struct run *run = mem_zalloc(1, sizeof(*run));
-        run->seed = seed;
-        run->totals = totals;
-        status = perform(run);
-        totals[SEEDS]++;
-        mem_free(run);
-    }
-    for (int i = 0; status == 0 && i < TOTALS; i++) {
-        (void)printf("%12" PRIu64 " %s\n", totals[i], total_names[i]);
-        if (totals[i] == 0)
-            (void)fprintf(stderr, "no %s: this run proves nothing\n", total_names[i]);
-        status = totals[i] == 0;
-    }
-    return status;
+    return totals_run_seeds(argc, argv, perform, totals, total_names, TOTALS);
 }

@@ -4,8 +4,9 @@
  * `alone` does so in one task. `split` passes the events through an internal topic to `summed`,
  * which has a task for each partition. A value is {"k":"K","id":ID}, where K is one letter.
  */
-#include <millrace/processor.h>
+#include "tests/sim/processors/time_plugin.h"
 
+#include <millrace/processor.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -17,19 +18,43 @@ static mr_buf key_of(const mr_rec *r)
     return mr_bytes(r->value.p + KEY_AT, 1);
 }
 
+static int64_t id_of(const mr_rec *r)
+{
+    return strtoll(r->value.p + ID_AT, NULL, 10); /* it ends at the brace */
+}
+
+static void emit_piece(mr_task *t, const mr_rec *r, int piece)
+{
+    char value[PIECE_SIZE] = { 0 };
+    int64_t share = id_of(r) / PIECES + (piece ? 0 : id_of(r) % PIECES);
+    (void)snprintf(value, sizeof(value), "%.*s%lld}", ID_AT, r->value.p, (long long)share);
+    mr_emit(t, 0, key_of(r), mr_bytes(value, sizeof(value)));
+}
+
 static int split(mr_task *t, mr_batch *b) MR_CB
 {
-    for (const mr_rec *r; (r = mr_next(b));)
-        mr_emit(t, 0, key_of(r), r->value);
+    for (const mr_rec *r; (r = mr_next(b));) {
+        int64_t size = id_of(r) >> ID_BITS;
+        int piece = 0;
+        if (size == EVENT_SMALL) {
+            mr_emit(t, 0, key_of(r), r->value);
+            continue;
+        }
+        (void)mr_load(t->h->cursor(t), &piece, sizeof(piece));
+        for (; piece < PIECES; piece++) {
+            if (size == EVENT_IN_PARTS && t->h->is_full(t))
+                return t->h->again(t, mr_bytes(&piece, sizeof(piece)));
+            emit_piece(t, r, piece);
+        }
+    }
     return MR_OK;
 }
 
 static int sum(mr_task *t, mr_batch *b) MR_CB
 {
     for (const mr_rec *r; (r = mr_next(b));) {
-        int64_t id = strtoll(r->value.p + ID_AT, NULL, 10); /* it ends at the brace */
-        mr_win_add(t, HOPS, key_of(r), id);
-        mr_win_add(t, SESSIONS, key_of(r), id);
+        mr_win_add(t, HOPS, key_of(r), id_of(r));
+        mr_win_add(t, SESSIONS, key_of(r), id_of(r));
     }
     return MR_OK;
 }
