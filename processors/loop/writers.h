@@ -13,8 +13,8 @@
  * would. For readers with idle.hold.max, a statement also has the time of the writer's slowest
  * input, active or not.
  *
- * Only the time of a query's first step (MODULE_READER) can go back, when one of its partitions ends
- * its silence.
+ * Only the time of a query's first step (MODULE_READER) can go back, when one of its partitions
+ * ends its silence.
  */
 #ifndef PROCESSORS_LOOP_WRITERS_H
 #define PROCESSORS_LOOP_WRITERS_H

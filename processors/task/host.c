@@ -111,7 +111,12 @@ static int host_choose_partition(struct task *task, const mr_out *out)
         return murmur2_partition(host_bytes(out->key), count);
     if (task->callback != CALL_BATCH)
         return 0;
-    return task->recs[task_current_index(task)].partition % count;
+    int32_t from = task->recs[task_current_index(task)].partition;
+    int32_t tasks = module_planned_tasks(task->processor);
+    /* Even if the output has got more partitions, only one task must write each of them. */
+    if (task->processor->flags & MODULE_KEEPS_PARTITION && from >= count && count > tasks)
+        count -= count % tasks;
+    return from % count;
 }
 
 static int host_emit(mr_task *handle, const mr_out *out)

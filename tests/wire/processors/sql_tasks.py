@@ -114,6 +114,78 @@ def test_a_query_keeps_its_tasks():
         assert sql(broker, "SELECT name FROM system.topics") == [["s"]] and not listed(broker)
 
 
+def test_rows_keep_their_order_when_the_topics_get_partitions():
+    with harness.Broker() as broker:
+        begin(broker)
+        sql(broker, "CREATE STREAM copy AS SELECT _partition AS source FROM s")
+        harness.millrace("topics", "alter", "s", "-p", "8", broker=broker)
+        harness.millrace("topics", "alter", "copy", "-p", "6", broker=broker)
+        produce(broker, range(1000, 1080), 8)
+        settle(broker, "copy", 1080)
+        assert sql(broker, "SELECT DISTINCT source, _partition FROM copy") == [
+            [source, partition] for source, partition in enumerate([0, 1, 2, 3, 4, 5, 2, 3])]
+
+
+def test_odd_records_and_queries_over_the_results():
+    queries = {
+        "groups": "TABLE {0} {1} AS SELECT k, COUNT(*) AS n, LAST(v) AS v FROM s GROUP BY k HAVING COUNT(*) <> 2",
+        "sizes": "TABLE {0} AS SELECT n, COUNT(*) AS c FROM groups{2} GROUP BY n",
+        "windows": "TABLE {0} {1} AS " + WINDOWS.format("s").split(" EMIT")[0],
+        "best": "TABLE {0} {1} AS SELECT k, v, rn FROM (SELECT k, v, ROW_NUMBER() OVER (PARTITION BY k ORDER BY v % 2)"
+                " AS rn FROM s) WHERE rn <= 2",
+        "copy": "STREAM {0} {1} AS SELECT k, v FROM s",
+        "rows": "TABLE {0} (id VARCHAR PRIMARY KEY, v BIGINT) WITH (topic = 'copy{2}')",
+    }
+    values = [{"k": None, "v": 1}, {"v": 3}, {"k": "", "v": 5}, None, {"k": "twice"}, {"k": "x", "v": 7}, None]
+    lines = [{"partition": n % 3, "timestamp": START_MS + 1000 * n, "key": f"r{n % 6}",
+              "value": values[n % len(values)]} for n in range(16)]
+    with harness.Broker() as broker:
+        sql(broker, "CREATE STREAM s (k VARCHAR, v BIGINT) WITH (partitions = 4, retention = '100000 days')")
+        harness.millrace("produce", "s", "-J", "-q", broker=broker, input="\n".join(map(json.dumps, lines)))
+        for name, query in queries.items():
+            found = []
+            for tasks in 1, 4:
+                sql(broker, "CREATE " + query.format(f"{name}{tasks}", f"WITH (tasks = {tasks})", tasks))
+                if name != "rows":
+                    settle(broker, f"{name}{tasks}")
+                found.append(sql(broker, f"SELECT * FROM {name}{tasks}"))
+            assert found[0] and found[0] == found[1], (name, found)
+        for name in reversed(queries):
+            for tasks in 1, 4:
+                sql(broker, f"DROP {queries[name].split()[0]} {name}{tasks}" + " DELETE TOPIC" * (name != "rows"))
+        assert sql(broker, "SELECT name FROM system.topics") == [["s"]]
+
+
+def test_a_query_gets_other_tasks_by_being_built_beside_the_old_one():
+    with harness.Broker() as broker:
+        begin(broker)
+        for tasks in 1, 4, 2:
+            name = f"o_{tasks}"
+            sql(broker, f"CREATE TABLE {name} WITH (tasks = {tasks}) AS " + GROUPS.format(""))
+            sql(broker, f"ALTER TABLE {name} RENAME TO o")
+            assert sql(broker, "SELECT * FROM o") == sql(broker, GROUPS.format(""))
+            assert all(topic == "s" or topic.startswith(name) or topic.endswith(".dead")
+                       for topic, in sql(broker, "SELECT name FROM system.topics"))
+            produce(broker, range(100))
+        assert name + "-group.rows-repartition" in explain(broker, "CREATE TABLE o AS " + GROUPS.format(""))
+
+
+def test_a_task_that_has_failed_keeps_the_windows_open():
+    with harness.Broker() as broker:
+        begin(broker)
+        for name, tasks in ("one", 1), ("many", 4):
+            sql(broker, f"CREATE STREAM {name} WITH (tasks = {tasks}, on_error = 'fail') AS " + WINDOWS.format("s"))
+
+            def skips():
+                row = listed(broker)[name]
+                if row["state"] == "FAILED":
+                    harness.millrace("process", "skip", name, broker=broker, check=False)
+                return row["records"] == 1000
+            harness.wait_until(skips, what=f"the end of {name}")
+        one, many = settle(broker, "one"), settle(broker, "many")
+        assert one["dead"] == many["dead"] == 9 and one["late"] == many["late"], (one, many)
+
+
 def test_a_file_is_refused_if_its_state_has_other_tasks():
     def load(tasks):
         file.write_text("CREATE STREAM s (k VARCHAR, v BIGINT);"
