@@ -107,7 +107,8 @@ static void worker_open(struct worker *worker)
     task_use_stage(opened.task, &worker->self->stage->task);
     if (task_index(opened.task) == TASK_GLOBAL)
         worker->global = opened.task;
-    task_use_global(opened.task, worker->global);
+    else
+        task_use_global(opened.task, worker->global);
     arena_init(&opened.skips, TEXTS_MAX);
     mem_grow(worker->tasks, &worker->task_capacity, worker->task_count + 1);
     worker->tasks[worker->task_count++] = opened;

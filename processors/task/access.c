@@ -160,6 +160,7 @@ const struct task_stage *task_stage(const struct task *task)
 
 void task_use_global(struct task *task, struct task *global)
 {
+    CHECK(global != task);
     task->global = global;
 }
 

@@ -5,7 +5,7 @@
 #include "protocol/base/mem.h"
 
 /* Turn compaction off for the changelogs of a checkpoint whose old rows or tombstones are still
- * needed. With `clean`, also turn it on for the other changelogs. Returns whether any are needed. */
+ * needed. With `clean`, also turn it on for the others. Returns whether any are needed. */
 static bool update_logs(const struct storage *storage, struct bytes from, int32_t index, bool clean)
 {
     struct task_checkpoint checkpoint;

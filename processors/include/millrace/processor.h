@@ -560,7 +560,8 @@ enum {
     MR_STORE_WINDOW_MAX = 7,   /* [0.2] (key, window) -> greatest number: win_add */
 };
 /* A store keeps state. Each task has its own copy, in memory and, if it is large, on disk. The
- * compacted topic `<processor>-<store>-changelog` makes it durable. The callback `window` reads window stores. */
+ * compacted topic `<processor>-<store>-changelog` makes it durable. The callback `window` reads
+ * window stores. */
 typedef struct {
     uint32_t size;
     uint16_t kind;
