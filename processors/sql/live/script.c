@@ -127,8 +127,7 @@ static void add_statement(struct sql_script *script, struct sql_statement *state
 {
     struct sql_names names = sql_script_names(script);
     names.continuous = true;
-    if (statement->query)
-        sql_each_name(statement->query, check_history, &(struct history_check){ script, error });
+    struct history_check histories = { script, error };
     switch (statement->kind) {
     case STATEMENT_EMPTY: return;
     case STATEMENT_CREATE:
@@ -138,6 +137,7 @@ static void add_statement(struct sql_script *script, struct sql_statement *state
         add_relation(script, sql_declare_topic(&script->arena, statement->name));
         return;
     case STATEMENT_CREATE_VIEW:
+        sql_each_name(statement->query, check_history, &histories);
         *SQL_APPEND(&script->arena, script->views, script->view_count) =
             (struct sql_view){ statement->name, text };
         return;
@@ -159,6 +159,7 @@ static void add_statement(struct sql_script *script, struct sql_statement *state
         return;
     }
     sql_check_properties(statement, error);
+    sql_each_name(statement->query, check_history, &histories);
     if (*error->text ||
         sql_bind(&script->arena, statement->query, &names, &script->prepared, error))
         return;
