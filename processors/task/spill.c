@@ -1,7 +1,7 @@
 /*
  * See spill.h. The first flush comes when the stores take half of the task's memory, because a flush
- * copies what it writes. From then on the stores get 3/8, the cache of the files gets 3/8, and the
- * rest is for that copy.
+ * copies what it writes. From then on the rows get 3/8. The cache of the files and the filters of the
+ * stores get half. The rest is for that copy.
  *
  * A label is:    u64 id | u64 hash of the declarations | i64 changelog offset of each store
  */
@@ -42,6 +42,17 @@ static size_t task_memory(const struct task *task)
     if (task->settings->has_state_bytes_max)
         return (size_t)task->settings->state_bytes_max;
     return share > TASK_BYTES_MIN ? share : TASK_BYTES_MIN;
+}
+
+/* Return the memory for the filters of the stores (spill_filter.c). Window stores have none, and
+ * need a larger cache for the filters in the files instead. */
+static size_t filter_memory(const struct task *task)
+{
+    for (size_t i = 0; i < task->settings->store_count; i++) {
+        if (task->stores[i].windows)
+            return task_memory(task) / 8;
+    }
+    return task_memory(task) / 4;
 }
 
 static void disable(struct task *task, const char *why)
@@ -167,7 +178,8 @@ static void show_progress(void *task)
 
 static void open_files(struct task *task)
 {
-    task->spill.state = disk_state_open(task->spill.path, task_memory(task) / 8 * 3);
+    task->spill.state =
+        disk_state_open(task->spill.path, task_memory(task) / 2 - filter_memory(task));
     disk_state_watch(task->spill.state, show_progress, task);
 }
 
@@ -175,6 +187,22 @@ static void close_files(struct task *task)
 {
     disk_state_close(task->spill.state);
     task->spill.state = NULL;
+}
+
+/* Divide the memory for filters in proportion to the records that the stores have written. */
+static void share_filter_memory(struct task *task)
+{
+    double all = 0;
+    for (size_t i = 0; i < task->settings->store_count; i++) {
+        if (task_store_spills(task, i) && !task->stores[i].windows)
+            all += (double)task->stores[i].log_flushed + 1;
+    }
+    for (size_t i = 0; i < task->settings->store_count; i++) {
+        struct task_store *store = &task->stores[i];
+        if (task_store_spills(task, i) && !store->windows)
+            store->rows->filter_bytes =
+                (size_t)((double)filter_memory(task) * ((double)store->log_flushed + 1) / all);
+    }
 }
 
 static bool attach_stores(struct task *task)
@@ -185,6 +213,7 @@ static bool attach_stores(struct task *task)
         if (task_store_spills(task, i) && rows->ops->attach(rows, map))
             disk_map_fail(map);
     }
+    share_filter_memory(task);
     task->spill.evict_at = task_memory(task) / 8 * 3;
     return !disk_state_error(task->spill.state);
 }
@@ -277,6 +306,7 @@ static bool flush(struct task *task, bool restoring)
     int r = disk_state_commit(spill->state, bytes_of(label.data, label.len));
     out_done(&label);
     spill->records = spill->bytes = 0;
+    share_filter_memory(task);
     return r == 0;
 }
 

@@ -6,7 +6,8 @@
  *
  * The filter is built in the order of the keys, a little for each read that it might have spared.
  * So it costs nothing if all keys are found, and a restart does not wait for it. It is built again
- * when the rows have doubled and it may still grow, or when many of its rows have been deleted.
+ * when the rows have doubled and it may still grow, when many of its rows have been deleted, or when
+ * other stores need its memory.
  */
 #define XXH_INLINE_ALL
 #include <xxhash.h>
@@ -56,16 +57,23 @@ static size_t count_rows(const struct spill_state *state)
     return (size_t)(state->row_bytes / (state->put_bytes / state->put_rows)) + ROWS_MIN;
 }
 
+static size_t words_max(const struct store_spill *spill)
+{
+    return spill->store->filter_bytes / sizeof(uint64_t) + 1;
+}
+
+/* Return the size for a new filter. One that could not double later gets all its memory at once. */
 static size_t words_wanted(const struct store_spill *spill)
 {
     size_t words = count_rows(&spill->state) / ROWS_OF_WORD;
-    return (size_t)int64_min((int64_t)words, (int64_t)(spill->store->filter_bytes / 8 + 1));
+    return 2 * words > words_max(spill) ? words_max(spill) : words;
 }
 
 void spill_filter_flushed(struct store_spill *spill)
 {
     const struct spill_filter *filter = &spill->filter;
     if (filter->words && (words_wanted(spill) >= 2 * filter->word_count ||
+                             filter->word_count > words_max(spill) / 2 * 3 + 1 ||
                              filter->deleted > count_rows(&spill->state)))
         spill_filter_free(spill);
 }
