@@ -69,6 +69,7 @@ client_tests = {
   'processors/sql_duckdb_functions': 300,
   'processors/sql_duckdb_times': 300,
   'processors/sql_nexmark': 300,
+  'processors/sql_on_disk': 600,
   'processors/sql_plans': 600,
   'processors/sql_registry': 300,
   'processors/sql_stages': 300,

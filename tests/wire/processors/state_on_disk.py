@@ -188,7 +188,7 @@ def test_a_changelog_keeps_few_trimmed_records():
 def test_process_test_uses_a_temporary_directory():
     with tempfile.TemporaryDirectory() as temporary:
         def run(directory, **options):
-            return harness.millrace("process", "test", plugin(), "-c", f"state.bytes.max={SMALL}", "--json",
+            return harness.millrace("process", "test", plugin(), "-", "-c", f"state.bytes.max={SMALL}",
                                     input=lines(keys() * 2), env={"TMPDIR": directory}, **options)
         assert [int(row["value"]) for row in harness.json_lines(run(temporary).stdout)] == [1] * KEYS + [2] * KEYS
         assert not any(pathlib.Path(temporary).iterdir())
