@@ -20,6 +20,7 @@ RECORDS = 300
 START_MS = 1_700_000_000_000
 TICK_MS = 1000  # all times and sizes are multiples, so that many records lie exactly on a bound
 PARTITIONS = 4
+LONG_KEYS = [f"k{number:04000}" for number in range(40)]  # more than state.bytes.max=64k holds
 KINDS = {"a": "STREAM", "b": "STREAM", "t": "TABLE", "u": "TABLE"}
 TOTALS = "COUNT(*) AS c, SUM(n) AS s"
 
@@ -65,11 +66,11 @@ JOBS = {
 }
 
 
-def make_case(chance, job, partitions):
+def make_case(chance, job, partitions, keys=None):
     topics, disorder, _, _ = JOBS[job]
     step = chance.choice([1, 3, 10]) * TICK_MS
     grace = chance.choice([0, 2, 15]) * TICK_MS
-    keys = [f"k{number}" for number in range(chance.choice([2, 8, 40]))]
+    keys = keys or [f"k{number}" for number in range(chance.choice([2, 8, 40]))]
     most = {"late": grace + (30 * TICK_MS if partitions == 1 else 0), "grace": grace}.get(disorder, 20 * TICK_MS)
     records, now = [], START_MS
     for number in range(RECORDS):
@@ -114,10 +115,11 @@ def without_early_rows(case, records):
 
 
 @functools.cache
-def cases():
+def cases(long_keys=False):
     """Return pairs of a case and the result of Kafka Streams."""
     chance = random.Random(harness.seed())
-    made = [make_case(chance, job, PARTITIONS if number % 2 else 1) for job in JOBS for number in range(CASES)]
+    made = [make_case(chance, job, PARTITIONS if number % 2 else 1, LONG_KEYS if long_keys else None)
+            for job in JOBS for number in range(min(CASES, 2) if long_keys else CASES)]
     with tempfile.TemporaryDirectory() as directory:
         java, *words = jvm.program("Topologies")
         lines = harness.run([java, f"-Djava.io.tmpdir={directory}", *words], timeout_s=800,
@@ -162,6 +164,21 @@ def test_without_a_broker():
                 output = harness.millrace("process", "test", write_script(case, directory), "-", "-q", *options,
                                           "-p", str(case["partitions"]), input=json_lines(case["records"])).stdout
                 assert_equal(case, expected, output, " ".join(options))
+
+
+def test_with_state_on_disk():
+    def run(case, temporary, **options):
+        return harness.millrace("process", "test", write_script(case, directory), "-", "-q", "--commit", "5",
+                                "-c", "state.bytes.max=64k", "-p", str(case["partitions"]),
+                                input=json_lines(case["records"]), env={"TMPDIR": temporary}, **options)
+
+    too_large = set()
+    with tempfile.TemporaryDirectory() as directory:
+        for case, expected in cases(long_keys=True):
+            assert_equal(case, expected, run(case, directory).stdout, "on disk")
+            if b"can't move to disk" in run(case, f"{directory}/missing", check=False).stderr:
+                too_large.add(case["job"])
+    assert len(too_large) > len(JOBS) / 2, f"only these jobs need the disk: {too_large}"
 
 
 def test_in_a_broker():
