@@ -31,9 +31,9 @@ struct migration {
     struct undo_log undo_log;    /* always empty */
     struct kv_table *rows;       /* the old rows, by the keys of their changelog records; or NULL */
     struct window_store *slides; /* the old rows of sliding windows; or NULL */
+    struct kv_scan scan; /* of `rows`; each call of `migrate` begins it again at the cursor */
     struct migration_cursor {
-        struct kv_scan scan;
-        struct store_row row; /* the row that is being read */
+        struct store_row row; /* the row that is being read, which is in memory */
         /* How many bytes of its value were read; 0: read the next row. In `slides`: the next point
          * of the key. */
         size_t at;
@@ -69,6 +69,9 @@ void migration_free_rows(struct migration *migration);
 /* Restore one old row from a changelog record. Returns -EBADMSG if the record is damaged. */
 int migration_restore(
     struct migration *migration, const struct store_row *row, int64_t offset) MUST_CHECK;
+/* Flush migration->rows to its map on disk, or evict its rows: see struct store_ops. */
+void migration_flush(struct migration *migration);
+void migration_evict(struct migration *migration, size_t keep);
 /* Read the next old row as row `index` of the current call. Returns false at the end. */
 bool migration_next_row(struct migration *migration, size_t index, mr_row *ret);
 

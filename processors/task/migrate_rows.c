@@ -41,8 +41,33 @@ void migration_free_rows(struct migration *migration)
 {
     struct state_store *store =
         migration->slides ? &migration->slides->store : &migration->rows->store;
+    kv_scan_end(&migration->scan);
     store->ops->destroy(store);
     arena_done(&migration->accs);
+}
+
+void migration_flush(struct migration *migration)
+{
+    struct state_store *store = &migration->rows->store;
+    kv_scan_end(&migration->scan);
+    store->ops->flush(store);
+}
+
+void migration_evict(struct migration *migration, size_t keep)
+{
+    struct state_store *store = &migration->rows->store;
+    struct store_row *row = &migration->cursor.row;
+    struct out copy = { 0 };
+    uint8_t *bytes = out_add(&copy, row->key.len + row->value.len);
+    if (row->key.data) {
+        row->value.data = memcpy(bytes + row->key.len, row->value.data, row->value.len);
+        row->key.data = memcpy(bytes, row->key.data, row->key.len);
+    }
+    store->ops->evict(store, keep);
+    if (row->key.data)
+        kv_table_pin(migration->rows, row);
+    migration->rollback_cursor = migration->cursor;
+    out_done(&copy);
 }
 
 int migration_restore(struct migration *migration, const struct store_row *row, int64_t offset)
@@ -176,11 +201,22 @@ static bool next_point(struct migration *migration, size_t index, mr_row *ret)
     return false;
 }
 
+/* Move the cursor to the next row of migration->rows. Returns false at the end. */
+static bool next_old_row(struct migration *migration)
+{
+    struct store_row *current = &migration->cursor.row, row;
+    do {
+        if (!kv_scan_next(&migration->scan, &row))
+            return false;
+    } while (current->key.data && bytes_equal(row.key, current->key));
+    kv_table_pin(migration->rows, &row);
+    *current = row;
+    return true;
+}
+
 bool migration_next_row(struct migration *migration, size_t index, mr_row *ret)
 {
     struct migration_cursor *cursor = &migration->cursor;
-    struct bytes all = { NULL, 0 };
-    bool begins = !cursor->begun;
     if (index == 0)
         arena_reset(&migration->accs);
     cursor->begun = true;
@@ -188,11 +224,13 @@ bool migration_next_row(struct migration *migration, size_t index, mr_row *ret)
         cursor->done = !next_point(migration, index, ret);
         return !cursor->done;
     }
-    if (begins)
-        kv_scan_begin(&cursor->scan, migration->rows, all, all, 0);
-    else if (cursor->at && read_value(migration, index, ret))
+    if (index == 0) {
+        kv_scan_end(&migration->scan);
+        kv_scan_begin(&migration->scan, migration->rows, cursor->row.key, bytes_of(NULL, 0), 0);
+    }
+    if (cursor->at && read_value(migration, index, ret))
         return true;
-    while (kv_scan_next(&cursor->scan, &cursor->row)) {
+    while (next_old_row(migration)) {
         cursor->at = 0;
         if (read_value(migration, index, ret))
             return true;

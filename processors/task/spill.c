@@ -88,19 +88,37 @@ bool task_store_spills(const struct task *task, size_t store)
            own->spec->global == (task->index == TASK_GLOBAL);
 }
 
+/* Return the old rows of a store that is being converted, if they can move to disk; or NULL. */
+static struct state_store *old_rows(const struct task *task, size_t store)
+{
+    const struct migration *migration = task->stores[store].migration;
+    return migration && migration->rows && task_store_spills(task, store) ? &migration->rows->store
+                                                                          : NULL;
+}
+
+static struct disk_map *old_rows_map(const struct task *task, size_t store)
+{
+    return disk_state_map(task->spill.state, (uint16_t)(task->settings->store_count + store));
+}
+
 size_t task_store_bytes(const struct task *task, bool spilling)
 {
     size_t bytes = 0;
-    for (size_t i = 0; i < task->settings->store_count; i++)
+    for (size_t i = 0; i < task->settings->store_count; i++) {
+        const struct state_store *old = spilling ? old_rows(task, i) : NULL;
         bytes += task_store_spills(task, i) == spilling ? task->stores[i].rows->bytes : 0;
+        bytes += old ? old->bytes : 0;
+    }
     return bytes;
 }
 
 bool task_must_evict(const struct task *task)
 {
-    /* A write batch that has done nothing would begin the same way again. */
-    return task->spill.state && task->counters.records != task->rollback_counters.records &&
-           task_store_bytes(task, true) > task->spill.full_at;
+    if (!task->spill.state || task_store_bytes(task, true) <= task->spill.full_at)
+        return false;
+    /* A write batch that has only loaded rows would begin the same way again. */
+    return task->counters.records != task->rollback_counters.records || task->outputs.bytes ||
+           task_is_converting(task);
 }
 
 /* ---- labels ---------------------------------------------------------------------------------- */
@@ -208,9 +226,10 @@ static void share_filter_memory(struct task *task)
 static bool attach_stores(struct task *task)
 {
     for (size_t i = 0; i < task->settings->store_count; i++) {
-        struct state_store *rows = task->stores[i].rows;
+        struct state_store *rows = task->stores[i].rows, *old = old_rows(task, i);
         struct disk_map *map = disk_state_map(task->spill.state, (uint16_t)i);
-        if (task_store_spills(task, i) && rows->ops->attach(rows, map))
+        if ((task_store_spills(task, i) && rows->ops->attach(rows, map)) ||
+            (old && old->ops->attach(old, old_rows_map(task, i))))
             disk_map_fail(map);
     }
     share_filter_memory(task);
@@ -285,6 +304,17 @@ void task_spill_done(struct task *task)
 
 /* ---- flushing -------------------------------------------------------------------------------- */
 
+/* Write the old rows of a store while it is converted, and delete them afterwards. */
+static void flush_old_rows(struct task *task, size_t store)
+{
+    bool exist = old_rows(task, store) != NULL;
+    if (exist)
+        migration_flush(task->stores[store].migration);
+    else if (task->stores[store].old_rows_flushed)
+        disk_map_delete_range(old_rows_map(task, store), (struct disk_range){ 0 });
+    task->stores[store].old_rows_flushed = exist;
+}
+
 static bool flush(struct task *task, bool restoring)
 {
     struct task_spill *spill = &task->spill;
@@ -301,6 +331,7 @@ static bool flush(struct task *task, bool restoring)
         out_u64(&label, store->log_flushed);
         if (task_store_spills(task, i))
             store->rows->ops->flush(store->rows);
+        flush_old_rows(task, i);
         task_progress(task);
     }
     int r = disk_state_commit(spill->state, bytes_of(label.data, label.len));
@@ -316,9 +347,11 @@ static void evict(struct task *task)
     size_t limit = task_memory(task) / 8 * 3;
     double share = (double)limit / 2 / (double)task_store_bytes(task, true);
     for (size_t i = 0; i < task->settings->store_count; i++) {
-        struct state_store *rows = task->stores[i].rows;
+        struct state_store *rows = task->stores[i].rows, *old = old_rows(task, i);
         if (task_store_spills(task, i))
             rows->ops->evict(rows, (size_t)(share * (double)rows->bytes));
+        if (old)
+            migration_evict(task->stores[i].migration, (size_t)(share * (double)old->bytes));
     }
     /* What a store can't free must not cause a flush after each write batch. */
     size_t next = task_store_bytes(task, true) + limit / 2;

@@ -67,6 +67,7 @@ struct task_store {
     int64_t log_start; /* the changelog offset from which the last checkpoint restores the store */
     int64_t log_flushed;         /* the end of the changelog at the last flush: see spill.h */
     struct migration *migration; /* set while old rows are converted; otherwise NULL */
+    bool old_rows_flushed;       /* the files have rows of `migration`, which may have ended */
     /* early results were pending at the last checkpoint: report all keys after the restore */
     bool unreported;
     int64_t rollback_closed_end; /* windows->closed_end at the start of the write batch */

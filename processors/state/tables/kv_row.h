@@ -179,8 +179,8 @@ void kv_gap_note_row(struct kv_table *table, const struct kv_row *row);
 /* Load the row of a key that is not in memory. Works like kv_index_find, but leaves *ret as it is
  * if there is no such row. */
 bool kv_spill_load(struct kv_table *table, struct bytes key, uint32_t hash, struct kv_slot **ret);
-/* Add a copy of a row of the map, unless its key is in memory. */
-void kv_spill_cache(struct kv_table *table, const struct store_row *row);
+/* Add a copy of a row of the map, unless its key is in memory. Returns the row in memory. */
+block_ref kv_spill_cache(struct kv_table *table, const struct store_row *row);
 /* Return whether the map has the key of a row. */
 bool kv_spill_has_key(struct kv_table *table, const struct kv_row *row);
 /* Note that a row has a new changelog record at `offset` or later. */

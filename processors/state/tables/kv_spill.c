@@ -10,15 +10,22 @@
 
 /* ---- rows ------------------------------------------------------------------------------------ */
 
-void kv_spill_cache(struct kv_table *table, const struct store_row *row)
+block_ref kv_spill_cache(struct kv_table *table, const struct store_row *row)
 {
     uint32_t hash = kv_hash(row->key);
     struct kv_slot *slot;
     if (kv_index_find(table, row->key, hash, &slot))
-        return;
+        return slot->row;
     block_ref ref = kv_write_row(table, row);
     kv_row_at(table, ref)->part = KV_SAVED;
     kv_add_row(table, slot, hash, ref);
+    return ref;
+}
+
+void kv_table_pin(struct kv_table *table, struct store_row *row)
+{
+    if (table->spill)
+        *row = kv_row_read(kv_row_at(table, kv_spill_cache(table, row)));
 }
 
 bool kv_spill_load(struct kv_table *table, struct bytes key, uint32_t hash, struct kv_slot **ret)
@@ -26,7 +33,7 @@ bool kv_spill_load(struct kv_table *table, struct bytes key, uint32_t hash, stru
     struct store_row row;
     if (!spill_get(table->spill, key, &row))
         return false;
-    kv_spill_cache(table, &row);
+    (void)kv_spill_cache(table, &row);
     return kv_index_find(table, key, hash, ret);
 }
 

@@ -188,6 +188,9 @@ bool kv_scan_next(struct kv_scan *scan, struct store_row *ret);
 /* End a scan, which is needed if the table has rows on disk. Accepts a zeroed or ended scan. */
 void kv_scan_end(struct kv_scan *scan);
 
+/* Make a row that a scan has returned as valid as the result of kv_table_get, by loading it. */
+void kv_table_pin(struct kv_table *table, struct store_row *row);
+
 /* Drop rows whose time to live has ended at `time`. Some may be left for later calls. The undo log
  * must have no entries for this table. */
 void kv_table_expire(struct kv_table *table, int64_t time);

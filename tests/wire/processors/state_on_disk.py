@@ -154,6 +154,24 @@ def test_files_of_another_history_are_not_used():
         tally.feed()
 
 
+def test_the_old_rows_of_a_conversion_move_to_disk():
+    with harness.Broker() as broker:
+        tally = Tally(broker).load()
+        for number in range(20):  # more than one write batch may load
+            tally.feed([f"{key}-{number}" for key in keys()])
+        tally.spill()
+        old = tally.mark()
+        converts = processors.build("tally.c", broker.directory, "-DCONVERTS")
+        processors.load(broker, converts, "tally", "--replace", state_bytes_max="256k")
+        tally.counts = collections.Counter({key: 10 * count for key, count in tally.counts.items()
+                                            if key[:2] in ("00", "ff")})
+        tally.feed(list(tally.counts))
+        assert tally.tables() and not old.exists(), "the new rows alone would fit into memory"
+        tally.spill()
+        broker.restart(crash=True)
+        tally.feed([*tally.counts, f"{keys()[1]}-1"])
+
+
 def test_a_plugin_writes_only_among_its_own_files():
     with harness.Broker() as broker:
         tally = Tally(broker).load()

@@ -1,12 +1,14 @@
 /*
  * tally.c - writes for each record how often its key has come. A record without a key names a file:
- * the plugin tries to create it, and writes the errno, or 0.
+ * the plugin tries to create it, and writes the errno, or 0. With -DCONVERTS it keeps only the
+ * old counts of the keys that begin with "00" or "ff", and multiplies them by 10.
  */
 #include <millrace/processor.h>
 
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
 static int try_to_create(mr_buf name)
@@ -27,10 +29,26 @@ static int batch(mr_task *t, mr_batch *b) MR_CB
     return MR_OK;
 }
 
+#ifdef CONVERTS
+static int migrate(mr_task *t, uint16_t store, const mr_store_decl *old, mr_rows *rows) MR_CB
+{
+    for (const mr_row *row; (row = mr_next_row(rows));) {
+        if (!memcmp(row->key.p, "00", 2) || !memcmp(row->key.p, "ff", 2))
+            mr_add(t, store, row->key, 10 * row->num);
+    }
+    return MR_OK;
+}
+#endif
+
 MR_MODULE("tally", "1", "Apache-2.0")
 {
     mr_processor *p = mr_new(m, "tally", "counts keys", batch);
     mr_input(p, 0, MR_IN_STREAM, "keys");
     mr_output(p, 0, 0, "tallies");
+#ifdef CONVERTS
+    mr_store(p, 0, MR_STORE_COUNT, "counts")->version = 2;
+    p->migrate = migrate;
+#else
     mr_store(p, 0, MR_STORE_COUNT, "counts");
+#endif
 }
