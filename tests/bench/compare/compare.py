@@ -51,7 +51,8 @@ JOBS = ["filter", "join", "sessions", "count", "trending"]
 CLUSTER_JOBS = [*JOBS, "words"]
 PARTITIONS = 4
 BATCH_SIZE = 65536
-DONE_S = 7200
+DONE_S = 6 * 3600
+LARGE_POLL_S = 1      # asking more often would take as much CPU as the job
 CLICKS_MS = 300000    # from the first to the last click
 CLOSING_MS = 200000   # after the last click, a record in each partition closes all windows
 CLICKS_OF_USER = 15
@@ -124,7 +125,7 @@ class Run(typing.NamedTuple):
     memory: Use  # MiB
 
 
-def run_job(side: Side, job: str, name: str, topic: str, skip: int) -> Run:
+def run_job(side: Side, job: str, name: str, topic: str, skip: int, poll_s: float = 0) -> Run:
     """Run a job over all records of a topic. The first `skip` records do not count."""
     harness.millrace("topics", "create", f"{name}-out", "-p", str(PARTITIONS), broker=side.broker)
     before, cpu_before = 0, use(side, cpu_seconds)
@@ -133,7 +134,7 @@ def run_job(side: Side, job: str, name: str, topic: str, skip: int) -> Run:
     while not done:
         if time.monotonic() > end:
             raise harness.Failed(f"{name} is not done after {DONE_S} s")
-        time.sleep(side.poll_s)
+        time.sleep(poll_s or side.poll_s)
         records, done = side.progress(name)
         cpu = use(side, cpu_seconds)
         if before < skip <= records and not done:
@@ -223,7 +224,7 @@ def run_large(sides: list[Side], job: str, name: str, topic: str) -> None:
     """Run a job with large state on both sides, compare the numbers of results, and print the figures."""
     costs, counts = [], []
     for side in sides:
-        cpu = run_job(side, job, name, topic, 0).cpu
+        cpu = run_job(side, job, name, topic, 0, LARGE_POLL_S).cpu
         memory = use(side, peak_memory_mib)
         costs.append(sum(cpu))
         print(f"{name:10}{type(side).__name__:14}{1e6 / sum(cpu):12,.0f}{cpu.application:12.2f}{cpu.broker:8.2f}"
