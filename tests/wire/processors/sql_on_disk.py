@@ -1,5 +1,8 @@
 """Each kind of state of continuous SQL moves to disk, and gives the results that it gives in memory."""
 
+import contextlib
+import functools
+import itertools
 import json
 import pathlib
 import random
@@ -29,10 +32,19 @@ QUERIES = {
     "tumble": ("TABLE", WINDOWS.format("f", "TUMBLING (SIZE 2 MINUTES)", "f", "FINAL")),
     "hop": ("TABLE", WINDOWS.format("f", "HOPPING (SIZE 3 MINUTES, ADVANCE BY 1 MINUTE)", "f", "CHANGES")),
     "sessions": ("TABLE", WINDOWS.format("k", "SESSION (90 SECONDS)", "k", "FINAL")),
+    "open_sessions": ("TABLE", WINDOWS.format("f", "SESSION (90 SECONDS)", "f", "CHANGES")),
+    "window_values": ("TABLE", "SELECT f, WINDOWSTART AS ws, COUNT(DISTINCT k) AS d, MEDIAN(n) AS m FROM a"
+                               " WINDOW HOPPING (SIZE 2 MINUTES, ADVANCE BY 1 MINUTE) GROUP BY f"),
+    "window_ranks": ("TABLE", "SELECT window_start, r, f, c FROM (SELECT window_start, f, COUNT(*) AS c, ROW_NUMBER()"
+                              " OVER (PARTITION BY window_start ORDER BY COUNT(*) DESC, f) AS r"
+                              " FROM TABLE(TUMBLE(TABLE a, DESCRIPTOR(_ts), INTERVAL '2' MINUTE))"
+                              " GROUP BY window_start, window_end, f) WHERE r <= 3 EMIT FINAL"),
+    "lags": ("STREAM", "SELECT n, LAG(n) OVER (PARTITION BY f ORDER BY _ts) AS p FROM a"),
     "ranks": ("TABLE", RANKS.format("a")),
     "table_ranks": ("TABLE", RANKS.format("t")),
     "distinct_rows": ("STREAM", "SELECT DISTINCT f FROM a"),
-    "groups_of_groups": ("TABLE", "SELECT c, COUNT(*) AS d FROM (SELECT f, COUNT(*) AS c FROM a GROUP BY f) GROUP BY c"),
+    "groups_of_groups": ("TABLE", "SELECT c, COUNT(*) AS d FROM (SELECT f, COUNT(*) AS c FROM a GROUP BY f)"
+                                  " GROUP BY c"),
     "streams": ("STREAM", JOIN.format("a", "FULL JOIN b AS r WITHIN 90 SECONDS", "f")),
     "lookups": ("STREAM", JOIN.format("a", "LEFT JOIN u AS r", "f")),
     "as_of": ("STREAM", JOIN.format("a", "JOIN t FOR SYSTEM_TIME AS OF l._ts AS r", "f")),
@@ -82,7 +94,7 @@ def close_windows(broker):
 def settle(broker):
     def done():
         rows = processors.listed(broker).values()
-        assert not any(row["error"] or row["late"] or row["dead"] for row in rows), list(rows)
+        assert not any(row["state"] == "FAILED" or row["late"] or row["dead"] for row in rows), list(rows)
         return all(row["state"] == "RUNNING" and row["lag"] == 0 for row in rows)
     harness.wait_until(done, harness.RUN_S, what="the end of the input")
 
@@ -92,11 +104,22 @@ def directories(broker, name):
     return {table.parent for table in (broker.data / "state" / f"{name}.tasks").glob("*/*.sst")}
 
 
+def damage(broker):
+    for table in (broker.data / "state").glob("*/*/*.sst"):
+        with contextlib.suppress(FileNotFoundError), open(table, "r+b") as file:  # compaction deletes files
+            file.seek(20)
+            file.write(b"damage")
+
+
+def declare(broker):
+    for topic, kind in TOPICS.items():
+        sql(broker, f"CREATE {kind} {topic} (k VARCHAR {'PRIMARY KEY' if kind == 'TABLE' else 'KEY'}, n BIGINT,"
+                    f" f VARCHAR) WITH (partitions = {PARTITIONS})")
+
+
 def test_all_state_moves_to_disk_and_survives_crashes():
     with harness.Broker({"durability": "os", "log.retention.ms": -1}) as broker:
-        for topic, kind in TOPICS.items():
-            sql(broker, f"CREATE {kind} {topic} (k VARCHAR {'PRIMARY KEY' if kind == 'TABLE' else 'KEY'}, n BIGINT,"
-                        f" f VARCHAR) WITH (partitions = {PARTITIONS})")
+        declare(broker)
         feed(broker, 0)
         create(broker, "", "memory = '64k'")
         for number in (1, 2):
@@ -120,6 +143,10 @@ def test_all_state_moves_to_disk_and_survives_crashes():
         shutil.rmtree(broker.data / "state")
         broker.start()
         feed(broker, 5)
+        settle(broker)
+        assert "lost or damaged" not in broker.log_text(), broker.log_tail()
+        damage(broker)
+        feed(broker, 6)
         close_windows(broker)
 
         create(broker, "_memory", "tasks = 1")
@@ -128,7 +155,40 @@ def test_all_state_moves_to_disk_and_survives_crashes():
             expected = sql(broker, f"SELECT * FROM {name}_memory")
             assert len(expected) > 5 and not directories(broker, f"{name}_memory"), name
             harness.wait_until(lambda: sql(broker, f"SELECT * FROM {name}") == expected, what=f"the result of {name}")
-        assert "lost or damaged" not in broker.log_text() and "signal" not in broker.log_text(), broker.log_tail()
+        assert "lost or damaged" in broker.log_text() and "signal" not in broker.log_text(), broker.log_tail()
+
+
+def test_one_change_has_more_results_than_a_commit_holds():
+    """The first join continues the change in later commits. The one with a subquery goes through the journal."""
+    children, width = 3000, 2000
+    joins = {"parts": "t", "journal": "(SELECT k, n, f FROM t WHERE n >= 0)"}
+
+    def change_parent(letter):
+        produce(broker, "v", [{"key": "parent", "value": {"n": ord(letter), "f": letter * width}}])
+
+    def has_all(name, letter):
+        rows = harness.millrace("consume", name, "-F", "%v\\n", broker=broker).stdout.splitlines()
+        found = sorted(json.loads(row)["n"] for row in rows if (letter * width).encode() in row)
+        assert len(found) == len(set(found)), "a result was written twice"
+        return found == list(range(children))
+
+    with harness.Broker({"durability": "os"}) as broker:
+        declare(broker)
+        produce(broker, "t", [{"key": f"{n:060}", "value": {"n": n, "f": "parent"}} for n in range(children)])
+        for name, left in joins.items():
+            sql(broker, f"CREATE TABLE {name} WITH (memory = '64k') AS"
+                        f" SELECT l.k, l.n, r.f FROM {left} AS l JOIN v AS r ON l.f = r.k")
+        settle(broker)
+        change_parent("x")
+        settle(broker)
+        assert all(directories(broker, name) for name in joins)
+        change_parent("y")
+        broker.restart(crash=True)  # while the queries work
+        settle(broker)
+        damage(broker)
+        change_parent("z")
+        for name, letter in itertools.product(joins, "zyx"):
+            harness.wait_until(functools.partial(has_all, name, letter), what=f"the results of {name}")
 
 
 if __name__ == "__main__":
