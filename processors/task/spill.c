@@ -44,15 +44,21 @@ static size_t task_memory(const struct task *task)
     return share > TASK_BYTES_MIN ? share : TASK_BYTES_MIN;
 }
 
-/* Return the memory for the filters of the stores (spill_filter.c). Window stores have none, and
- * need a larger cache for the filters in the files instead. */
-static size_t filter_memory(const struct task *task)
+/* Return whether all stores have a filter of their own (spill_filter.c). Window stores have none. */
+static bool stores_have_filters(const struct task *task)
 {
     for (size_t i = 0; i < task->settings->store_count; i++) {
         if (task->stores[i].windows)
-            return task_memory(task) / 8;
+            return false;
     }
-    return task_memory(task) / 4;
+    return true;
+}
+
+/* Return the memory for these filters. A store without one needs a larger cache instead, for the
+ * filters in the files. */
+static size_t filter_memory(const struct task *task)
+{
+    return task_memory(task) / (stores_have_filters(task) ? 4 : 8);
 }
 
 static void disable(struct task *task, const char *why)
@@ -197,7 +203,8 @@ static void show_progress(void *task)
 static void open_files(struct task *task)
 {
     task->spill.state =
-        disk_state_open(task->spill.path, task_memory(task) / 2 - filter_memory(task));
+        disk_state_open(task->spill.path, task_memory(task) / 2 - filter_memory(task),
+            stores_have_filters(task) ? DISK_READS_FIND : DISK_READS_MISS);
     disk_state_watch(task->spill.state, show_progress, task);
 }
 

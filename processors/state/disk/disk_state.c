@@ -30,7 +30,7 @@ enum { LEVEL_0_FILES_MAX = 16, COMPACTION_PAUSES = 2000 };
     "compaction_options_universal={max_size_amplification_percent=100};"                           \
     "max_file_opening_threads=1;write_buffer_size=65536;max_manifest_file_size=1048576;"           \
     "info_log_level=ERROR_LEVEL;keep_log_file_num=1;stats_dump_period_sec=0;"                      \
-    "stats_persist_period_sec=0;advise_random_on_open=false;"                                      \
+    "stats_persist_period_sec=0;advise_random_on_open=false;optimize_filters_for_hits=%d;"         \
     "block_based_table_factory={format_version=5;checksum=kXXH3;"                                  \
     "filter_policy=bloomfilter:10:false;optimize_filters_for_memory=true;partition_filters=true;"  \
     "index_type=kTwoLevelIndexSearch;cache_index_and_filter_blocks=true;"                          \
@@ -68,10 +68,10 @@ static void measure(struct disk_state *state)
         state->db, "rocksdb.live-sst-files-size", &state->size);
 }
 
-static void open_database(struct disk_state *state, size_t memory)
+static void open_database(struct disk_state *state, size_t memory, enum disk_reads reads)
 {
     const struct rocksdb_library *library = &state->library;
-    char *text = mem_printf(OPTIONS, memory), *message = NULL;
+    char *text = mem_printf(OPTIONS, reads == DISK_READS_FIND, memory), *message = NULL;
     rocksdb_options_t *defaults = library->rocksdb_options_create();
     state->options = library->rocksdb_options_create();
     state->read_options = library->rocksdb_readoptions_create();
@@ -112,7 +112,7 @@ static void close_database(void *object)
         (void)close(state->lock);
 }
 
-struct disk_state *disk_state_open(const char *path, size_t memory)
+struct disk_state *disk_state_open(const char *path, size_t memory, enum disk_reads reads)
 {
     struct disk_state *state = mem_zalloc(1, sizeof(*state));
     state->path = mem_strdup(path);
@@ -134,7 +134,7 @@ struct disk_state *disk_state_open(const char *path, size_t memory)
             state->error == -EBADMSG ? "a file is damaged" : c_strerror(-state->error));
     } else {
         (void)!disk_files_create(mark);
-        open_database(state, memory);
+        open_database(state, memory, reads);
         (void)!disk_files_remove(mark);
     }
     mem_free(mark);

@@ -12,9 +12,14 @@
 
 struct disk_state;
 
+/* What most reads by key do. If they find it, the oldest and largest files need no Bloom filter,
+ * which would fill the cache. */
+enum disk_reads { DISK_READS_MISS, DISK_READS_FIND };
+
 /* Open the files in the directory `path`, or create the directory and empty files. `memory` is the
  * size of the cache in bytes. If that fails, the result has an error, and can only be closed. */
-struct disk_state *disk_state_open(const char *path, size_t memory) MUST_CHECK;
+struct disk_state *disk_state_open(
+    const char *path, size_t memory, enum disk_reads reads) MUST_CHECK;
 /* Close the files, and drop the writes since the last commit. Accepts NULL. */
 void disk_state_close(struct disk_state *state);
 

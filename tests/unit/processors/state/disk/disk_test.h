@@ -18,7 +18,7 @@ struct disk_test {
 static inline void disk_test_reopen(struct disk_test *test)
 {
     disk_state_close(test->state);
-    test->state = disk_state_open(test->path, 1 << 20);
+    test->state = disk_state_open(test->path, 1 << 20, DISK_READS_MISS);
     cr_assert_eq(disk_state_error(test->state), 0, "%s", disk_state_error_text(test->state));
 }
 

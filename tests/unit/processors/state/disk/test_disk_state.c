@@ -229,7 +229,7 @@ Test(disk_state, damage_never_yields_a_wrong_value)
         bool failed = disk_state_error(model.disk.state);
         cr_assert_eq(disk_files_exist(model.disk.path), !failed);
         disk_state_close(model.disk.state);
-        model.disk.state = disk_state_open(model.disk.path, 1 << 20);
+        model.disk.state = disk_state_open(model.disk.path, 1 << 20, DISK_READS_FIND);
         if (!disk_state_label(model.disk.state).data) /* it is as it was before the commit */
             memset(model.values, 0, sizeof(model.values));
         cr_assert(model_agrees(&model), "seed %d", seed);
