@@ -1,7 +1,7 @@
 /*
- * See spill.h. The first flush comes when the stores take half of the task's memory, because a flush
- * copies what it writes. From then on the rows get 3/8. The cache of the files and the filters of the
- * stores get half. The rest is for that copy.
+ * See spill.h. The first flush comes when the stores take half of the task's memory, because a
+ * flush copies what it writes. From then on the rows get 3/8. The cache of the files and the
+ * filters of the stores get half. The rest is for that copy.
  *
  * A label is:    u64 id | u64 hash of the declarations | i64 changelog offset of each store
  */
@@ -44,7 +44,7 @@ static size_t task_memory(const struct task *task)
     return share > TASK_BYTES_MIN ? share : TASK_BYTES_MIN;
 }
 
-/* Return whether all stores have a filter of their own (spill_filter.c). Window stores have none. */
+/* Return whether all stores have their own filter (spill_filter.c). Window stores have none. */
 static bool stores_have_filters(const struct task *task)
 {
     for (size_t i = 0; i < task->settings->store_count; i++) {

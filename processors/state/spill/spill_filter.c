@@ -6,8 +6,8 @@
  *
  * The filter is built in the order of the keys, a little for each read that it might have spared.
  * So it costs nothing if all keys are found, and a restart does not wait for it. It is built again
- * when the rows have doubled and it may still grow, when many of its rows have been deleted, or when
- * other stores need its memory.
+ * when the rows have doubled and it may still grow, when many of its rows have been deleted, or
+ * when other stores need its memory.
  */
 #define XXH_INLINE_ALL
 #include <xxhash.h>
