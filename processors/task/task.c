@@ -361,8 +361,8 @@ static void copy_pending(struct task_pending *to, const struct task_pending *fro
     task_pending_set(to, from->slot, bytes_of(from->saved.data, from->saved.len));
 }
 
-/* Finish the previous write batch, and move state to disk if that is due. Lookups fill the memory of
- * the global tables, too. Returns false if the job must stop. */
+/* Finish the previous write batch, and move state to disk if that is due. Lookups fill the memory
+ * of the global tables, too. Returns false if the job must stop. */
 static bool make_room(struct task *task)
 {
     if (task->write_batch_sealed)
