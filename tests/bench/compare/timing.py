@@ -18,6 +18,7 @@ BATCHES = 1000
 RESULTS = sum(number % 100 >= 90 for number in range(BATCH_RECORDS))  # of a batch, from `filter`
 CONTROL = 1 << 5     # attribute of a batch that ends a transaction
 BYTES_MAX = 1 << 20
+RESTART_S = 7200     # Kafka Streams restores all of its state after kill -9
 
 
 def connect(side: Side) -> socket.socket:
@@ -99,7 +100,7 @@ def live(side: Side, name: str) -> tuple[float, list[float], list[float]]:
 
 def until_no_error(action: typing.Callable[[], bool]) -> None:
     """Repeat an action until it returns True, while the broker starts."""
-    end = time.monotonic() + harness.WAIT_S
+    end = time.monotonic() + RESTART_S
     while time.monotonic() < end:
         try:
             if action():
