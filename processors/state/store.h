@@ -62,9 +62,9 @@ struct store_read;
 struct state_store {
     const struct store_ops *ops;
     struct undo_log *undo_log;
-    size_t bytes;       /* memory in use */
-    size_t dirty_bytes; /* approximate size of this write batch's changelog records */
-    int64_t log_next;   /* set by the task: end of the changelog when the write batch began */
+    size_t bytes;        /* memory in use */
+    size_t dirty_bytes;  /* approximate size of this write batch's changelog records */
+    int64_t log_next;    /* set by the task: end of the changelog when the write batch began */
     size_t filter_bytes; /* set by the task: memory besides `bytes` for a filter of keys on disk */
 };
 
