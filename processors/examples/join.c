@@ -4,6 +4,9 @@
  * Both are keyed by order id. An order for which no payment comes goes to `unpaid`, so this is a
  * left join. Without the timer it is an inner join; for a full outer join, set the timer for
  * payments, too. The settings name the formats of the topics; by default all are JSON.
+ *
+ * An order that is more than an hour late and finds no payment is a dead letter, because its
+ * payment may be forgotten by then.
  */
 #include <millrace/formats.h>
 
@@ -30,6 +33,7 @@ static int batch(mr_task *t, mr_batch *b) MR_CB
         if (to_json(in[r->input], r->value, &json[r->input]))
             return mr_reject(t);
         mr_put(t, r->input, r->key, r->value);
+        bool is_paid = false;
         mr_iter *near = mr_near(t, !r->input, r->key, now, WITHIN);
         while (t->h->next(t, near, &other)) {
             if (r->input == PAYMENTS && other.win_start + WITHIN < watermark)
@@ -42,9 +46,13 @@ static int batch(mr_task *t, mr_batch *b) MR_CB
             if (mr_finish(out, &paid))
                 return mr_reject(t);
             mr_emit(t, PAID, r->key, paid);
+            is_paid = true;
         }
-        if (r->input == ORDERS)
-            mr_timer_at(t, r->key, now, now + WITHIN + 1);
+        if (r->input != ORDERS || is_paid)
+            continue;
+        if (now + WITHIN + 1 < watermark)
+            return t->h->fail(t, MR_DEAD, "the order came too late to tell whether it is paid");
+        mr_timer_at(t, r->key, now, now + WITHIN + 1);
     }
     return MR_OK;
 }

@@ -83,6 +83,17 @@ def test_join() -> None:
                      "unpaid": [("o3", "5")]}, found
 
 
+def test_join_loses_no_late_order() -> None:
+    def record(topic, key, minute):
+        return {"topic": topic, "key": key, "value": "{}", "timestamp": 1_700_000_000_000 + 60_000 * minute}
+
+    others = [record(topic, f"n{minute}", minute) for minute in range(2, 180) for topic in ("orders", "payments")]
+    records = [record("payments", "late", 1), *others, record("orders", "late", 0)]
+    for commit in ("1", "1000"):
+        found = run("join", records, "--commit", commit)
+        assert [topic for topic, rows in found.items() if "late" in dict(rows)] == ["join.dead"], (commit, found.keys())
+
+
 def test_enrich() -> None:
     """Orders find their customer in another partition, as it was at their time."""
     customers = [("ann", '{"city":"Oslo"}', 1000), ("ann", '{"city":"Rome"}', 3000)]
