@@ -105,6 +105,8 @@ static enum step_result call_window(struct task *task)
     bool all = task->stores[emission->store].windows->spec.kind == MR_WIN_ALL;
     task->call_time = all ? task->watermark : emission->id.end - 1;
     task->call_time = task->call_time > 0 ? task->call_time : 0;
+    task->call_due = task_timer_time(
+        task, emission->early ? task->watermark : int64_min(emission->id.closes, task->watermark));
     task->row_stamp = results_stamp(task);
     task->call_max = left < TASK_ARRAY_MAX ? (uint32_t)left : TASK_ARRAY_MAX;
     prepare_rows(task, task->call_max);

@@ -355,6 +355,6 @@ int task_host_timer_set(mr_task *handle, const mr_timer *timer)
         return task_fail_effect(task, FAULT_RECORD, MR_EINVAL,
             "timer_set: the key is longer than %d bytes", TIMER_KEY_MAX);
     if (timer->clock == MR_CLOCK_EVENT)
-        task_note_due(task, task_timer_due(task, timer->at));
+        task_note_timer(task, timer->at);
     return task_check_limits(task);
 }

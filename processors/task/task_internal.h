@@ -154,8 +154,9 @@ struct task {
     struct task_timers *timers;  /* NULL: the plugin has no timers */
     struct task_change *changes; /* those from change_first on are not applied yet */
     size_t change_first, change_count, change_capacity;
-    size_t migrating;                      /* the store whose rows `migrate` converts */
-    int64_t finish_at, rollback_finish_at; /* see finish.c */
+    size_t migrating;                            /* the store whose rows `migrate` converts */
+    int64_t finish_at, rollback_finish_at;       /* see finish.c */
+    int64_t overdue_time, rollback_overdue_time; /* see task_note_timer */
     bool end_called, rollback_end_called;
     struct task_emission { /* the window whose rows are being passed to the plugin */
         bool active;
@@ -173,6 +174,7 @@ struct task {
 
     enum task_callback callback;
     int64_t call_time; /* the current time in `window`, `timer` and `end` */
+    int64_t call_due;  /* in `window` and `timer`: see task_lookup_time */
     int64_t row_stamp; /* the timestamp of the records that `window` writes */
     /* the key and the home (see store.h) of the current row or timer */
     struct bytes call_key;
@@ -276,9 +278,13 @@ int64_t task_timer_due(const struct task *task, int64_t at);
 int64_t task_partition_time(const struct task *task);
 /* Return the clock of a record that the plugin writes to an internal topic (record_clock.h). */
 int64_t task_output_clock(const struct task *task);
-/* Return the time at which expiry of rows is checked. This is the current time, or the watermark if
- * the current record is older than that. */
+/* Return the time at which expiry of rows is checked. This is the current time, unless the
+ * watermark had passed that when the record came, or when the window or timer became due. So it is
+ * never before the time up to which rows have been dropped, which depends on the commits. */
 int64_t task_lookup_time(struct task *task);
+/* Note that a host call has set an event timer. If the watermark has passed it, the timer is
+ * overdue: it is called next, and finds the rows that are alive now. */
+void task_note_timer(struct task *task, int64_t at);
 /* Note that a host call has created a window or a timer that is due at `at`. If it may be due
  * before the next record, the call of the plugin ends after the current record. */
 void task_note_due(struct task *task, int64_t at);

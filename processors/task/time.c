@@ -44,6 +44,8 @@ int64_t task_current_time(const struct task *task)
 int64_t task_lookup_time(struct task *task)
 {
     int64_t time = task_current_time(task);
+    if (task->callback == CALL_TIMER || task->callback == CALL_WINDOW)
+        return int64_max(time, task->call_due);
     if (task->callback != CALL_BATCH || !task->current)
         return time;
     const struct task_input *input = &task->inputs[task->metas[task_current_index(task)].slot];
@@ -51,6 +53,18 @@ int64_t task_lookup_time(struct task *task)
         return time;
     int64_t watermark = task_timer_time(task, task_update_watermark(task)); /* a late record */
     return time < watermark ? watermark : time;
+}
+
+void task_note_timer(struct task *task, int64_t at)
+{
+    if (at < task_lookup_time(task)) {
+        bool is_due = task->callback == CALL_TIMER || task->callback == CALL_WINDOW;
+        int64_t passed =
+            is_due ? task->call_due : task_timer_time(task, task_update_watermark(task));
+        if (at < passed)
+            task->overdue_time = int64_max(task->overdue_time, passed);
+    }
+    task_note_due(task, task_timer_due(task, at));
 }
 
 /* ---- clocks of records ----------------------------------------------------------------------- */

@@ -287,6 +287,9 @@ typedef struct {
  * numbers, the greatest first; keys with equal numbers are in the order of their bytes. Otherwise
  * these are all keys, in the order of their bytes. The host may commit between two calls for the
  * same window.
+ *
+ * A key whose count is 0 (MR_STORE_WINDOW_COUNT) has no row, except in sessions, sliding windows,
+ * and windows with early results and without `top`. For a row with the sum 0, use MR_STORE_WINDOW.
  */
 /* `flags` of mr_rows. MR_ROWS_FIRST: the call has the first rows of the window. MR_ROWS_LAST: the
  * call has the last rows of the window. If the host skips these rows because they crash the
@@ -573,9 +576,10 @@ typedef struct {
     uint16_t rsv;
     uint32_t flags; /* always 0 */
     /* [0.2] Time to live of a store without windows; 0: for ever. A key is gone when the current
-     * time (for a late record: the watermark) is ttl_ms after its last change. A timed store needs
-     * one: each value is gone ttl_ms after its time, in a table ttl_ms after the next value of its
-     * key. */
+     * time is ttl_ms after its last change. The watermark counts instead if it is later: that at
+     * which a late record came, a window closed, or a timer of the past was set. A timed store
+     * needs a time to live: each value is gone ttl_ms after its time, in a table ttl_ms after the
+     * next value of its key. */
     int64_t ttl_ms;
     const char *name;
 

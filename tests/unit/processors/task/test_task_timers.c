@@ -98,6 +98,49 @@ TEST(task_timers, find_the_rows_that_were_alive_at_their_time)
     end_world(world);
 }
 
+/* A record without a value only sets a timer. */
+static int ask_batch(mr_task *t, mr_batch *b)
+{
+    for (const mr_rec *r; (r = mr_next(b));) {
+        if (r->value.n)
+            mr_put(t, 0, r->key, r->value);
+        else
+            mr_timer_at(t, r->key, 0, r->ts + 5);
+    }
+    return MR_OK;
+}
+
+static int say_if_found(mr_task *t, const mr_timer *due)
+{
+    return mr_emit(t, 0, due->key, mr_bytes(mr_get(t, 0, due->key).p ? "y" : "n", 1));
+}
+
+/* Expired rows are dropped only between write batches. */
+TEST(task_timers, of_the_past_find_the_rows_that_are_alive_when_they_are_set)
+{
+    static const mr_store_decl seen = { sizeof(seen), MR_STORE_KV, .ttl_ms = 50, .name = "seen" };
+    static const mr_store_decl *const stores[] = { &seen, NULL };
+    static const struct {
+        int64_t ts;
+        const char *key, *value;
+    } records[] = { { 100, "a", "1" }, { 120, "b", "1" }, { 160, "c", "1" }, { 101, "a", "" },
+        { 161, "c", "" }, { 121, "b", "" }, { 300, "d", "1" } };
+    mr_processor processor = due_first(&heartbeats);
+    processor.stores = stores;
+    processor.batch = ask_batch;
+    processor.timer = say_if_found;
+    for (int commits = 0; commits < 2; commits++) {
+        struct world *world = begin_with_one_partition(&processor);
+        for (size_t i = 0; i < ARRAY_COUNT(records); i++) {
+            produce(world, 0, records[i].ts, records[i].key, records[i].value);
+            if (commits || i + 1 == ARRAY_COUNT(records))
+                world_run(world);
+        }
+        expect_output(world, "106 a=n\n126 b=y\n166 c=y\n");
+        end_world(world);
+    }
+}
+
 static int impatient_batch(mr_task *t, mr_batch *b)
 {
     for (const mr_rec *r; (r = mr_next(b));)
