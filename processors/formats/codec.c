@@ -197,6 +197,8 @@ int codec_open(struct format_codec *codec, const char *text)
         return codec_fail(codec, MR_EINVAL, "%s", conflict);
     if (schema->url.data || schema->id >= 0)
         schema->framing = FRAMING_ALWAYS;
+    if (codec->format == REGISTRY_AVRO && schema->framing == FRAMING_ANY)
+        schema->framing = FRAMING_NEVER; /* only a record of Avro can itself begin like a frame */
     if (schema->text.data)
         r = parse_schema(codec);
     return r == 0 && schema->url.data ? open_registry(codec) : r;
@@ -213,4 +215,5 @@ void codec_done(struct format_codec *codec)
     out_done(&codec->scratch);
     out_done(&codec->writer.json);
     out_done(&codec->writer.data);
+    out_done(&codec->writer.marks);
 }

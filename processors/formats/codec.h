@@ -47,6 +47,7 @@ struct format_codec {
         enum { WRITER_CLOSED, WRITER_EMPTY, WRITER_MEMBERS, WRITER_VALUE } state;
         struct codec_cause failure; /* the first one; status 0: none */
         struct out json, data;
+        struct out marks;     /* of `json`: see json_marks.h */
         struct output output; /* to `json` */
         size_t depth;
         char closing[FORMATS_DEPTH_MAX];          /* the bracket of each open array or object */

@@ -5,6 +5,7 @@
  * converted by way of its JSON form, so the rules are the same for all formats.
  */
 #include <errno.h>
+#include <math.h>
 
 #include "processors/formats/codec.h"
 #include "protocol/formats/json/datum_json.h"
@@ -161,6 +162,12 @@ static int decode(struct format_codec *codec, struct bytes data)
         r = unframe_json(codec, &data);
     } else {
         r = record_decode(&codec->decoder, data, bytes_of(NULL, 0), reason, sizeof(reason));
+        struct bytes rest;
+        uint32_t id;
+        if (r == -EBADMSG && codec->schema.avro && codec->schema.framing == FRAMING_NEVER &&
+            registry_frame(data, &id, &rest))
+            return codec_fail(
+                codec, MR_EDATA, "%s; if it begins with a schema id, add framed=true", reason);
         r = r ? codec_fail_as(codec, r, reason) : 0;
         data = codec->decoder.json;
         codec->in_json = data.data;
@@ -356,6 +363,10 @@ static bool take_directly(const struct datum *datum, int type, void *ret)
         memcpy(ret, &datum->i, sizeof(datum->i));
     else if (type == MR_T_NUMBER && (kind == DATUM_DOUBLE || kind == DATUM_INT))
         *(double *)ret = kind == DATUM_INT ? (double)datum->i : datum->d;
+    else if (type == MR_T_NUMBER && kind == DATUM_FLOAT && fabs(datum->d) >= 0x1p24)
+        *(double *)ret = datum->d; /* an integer, which its shortest digits would change */
+    else if (type == MR_T_TIME && kind == DATUM_TIME)
+        *(int64_t *)ret = divide_down(datum->i, datum->scale / 1000);
     else if (type == MR_T_TIME && kind == DATUM_TIMESTAMP)
         *(int64_t *)ret = datum->time.ms;
     else if ((type == MR_T_BINARY && kind == DATUM_BYTES) ||
@@ -366,6 +377,37 @@ static bool take_directly(const struct datum *datum, int type, void *ret)
     return true;
 }
 
+/* Convert a float or a double to an integer by its value. Its shortest digits can be those of
+ * another integer. */
+static int real_to_integer(double real, int type, void *ret)
+{
+    if (type == MR_T_UINT && real >= 0 && real < 0x1p64 && (double)(uint64_t)real == real)
+        *(uint64_t *)ret = (uint64_t)real;
+    else if (type != MR_T_UINT && real >= -0x1p63 && real < 0x1p63 && (double)(int64_t)real == real)
+        *(int64_t *)ret = (int64_t)real;
+    else
+        return -ERANGE;
+    return 0;
+}
+
+/* Convert a date, a time of day or a timestamp to an integer in the unit of its schema. */
+static int time_to_integer(const struct datum *datum, int type, void *ret)
+{
+    int64_t number = datum->i;
+    if (datum->kind == DATUM_TIMESTAMP) {
+        int64_t per_ms = datum->scale > 1000 ? datum->scale / 1000 : 1, unit_ns = 1000000 / per_ms;
+        if (datum->time.ns % unit_ns)
+            return -ERANGE;
+        /* The product can wrap around at the lowest values, but the sum was in the record. */
+        number = (int64_t)((uint64_t)datum->time.ms * (uint64_t)per_ms +
+                           (uint64_t)(datum->time.ns / unit_ns));
+    }
+    if (type == MR_T_UINT && number < 0)
+        return -ERANGE;
+    memcpy(ret, &number, sizeof(number));
+    return 0;
+}
+
 static int from_datum(struct format_codec *codec, uint32_t at, int type, void *ret)
 {
     const struct datum *datum = datum_at(codec, at);
@@ -373,10 +415,15 @@ static int from_datum(struct format_codec *codec, uint32_t at, int type, void *r
     struct json_value json = { JSON_IS_NUMBER, 1, { 0 } };
     if (take_directly(datum, type, ret))
         return 0;
+    bool integer = type == MR_T_INT || type == MR_T_UINT;
+    if ((integer || type == MR_T_TIME) &&
+        (datum->kind == DATUM_FLOAT || datum->kind == DATUM_DOUBLE))
+        return real_to_integer(datum->d, type, ret);
+    if (integer && (found == MR_T_TIME || datum->kind == DATUM_TIME))
+        return time_to_integer(datum, type, ret);
     bool fits = type == MR_T_JSON || type == found ||
                 (type == MR_T_TIME && (found == MR_T_TEXT || found == MR_T_NUMBER)) ||
-                (type == MR_T_TEXT && found == MR_T_TIME) ||
-                ((type == MR_T_INT || type == MR_T_UINT) && found == MR_T_NUMBER);
+                (type == MR_T_TEXT && found == MR_T_TIME) || (integer && found == MR_T_NUMBER);
     int r = fits ? json_form(codec, datum, &json.text) : -EINVAL;
     if (r || type == MR_T_JSON)
         return r ? r : keep(codec, json.text, ret);

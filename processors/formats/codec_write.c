@@ -5,10 +5,12 @@
  * caused, further values are ignored until codec_finish reports it.
  */
 #include <errno.h>
+#include <math.h>
 
 #include "processors/formats/codec.h"
 #include "protocol/formats/avro/avro.h"
 #include "protocol/formats/json/json.h"
+#include "protocol/formats/json/json_marks.h"
 #include "protocol/formats/protobuf/protobuf.h"
 
 enum { NAME_SHOWN_MAX = 100 };
@@ -20,7 +22,7 @@ void codec_begin(struct format_codec *codec)
     struct codec_writer *writer = &codec->writer;
     writer->state = WRITER_EMPTY;
     writer->failure.status = 0;
-    writer->json.len = writer->depth = 0;
+    writer->json.len = writer->marks.len = writer->depth = 0;
     writer->output = output_to(&writer->json);
 }
 
@@ -65,8 +67,29 @@ static bool add_scalar(struct output *json, int type, const void *value)
     return bytes.data && bytes_utf8(bytes) && output_bytes(json, bytes);
 }
 
-static bool add(struct codec_writer *writer, struct bytes name, int type, const void *value)
+/* Add a value for Avro or Protobuf, with what its JSON form would lose. */
+static bool add_typed(struct codec_writer *writer, int type, const void *value)
 {
+    struct output *json = &writer->output;
+    double real = type == MR_T_NUMBER ? *(const double *)value : 0;
+    /* From 2^53 on, the shortest digits of a double can be those of another integer. */
+    if (fabs(real) >= 0x1p53 && real >= -0x1p63 && real < 0x1p64)
+        return real < 0 ? json_add_int(json, (int64_t)real) : json_add_uint(json, (uint64_t)real);
+    if (type == MR_T_TIME || type == MR_T_BINARY) {
+        size_t gap = writer->json.len - writer->marks.len;
+        if (out_reserve(&writer->marks, gap + 1)) {
+            json->no_memory = true;
+            return false;
+        }
+        uint8_t *marks = memset(out_add(&writer->marks, gap + 1), JSON_UNMARKED, gap);
+        marks[gap] = type == MR_T_TIME ? JSON_MARK_TIME : JSON_MARK_BINARY;
+    }
+    return add_scalar(json, type, value);
+}
+
+static bool add(struct format_codec *codec, struct bytes name, int type, const void *value)
+{
+    struct codec_writer *writer = &codec->writer;
     struct output *json = &writer->output;
     if (type == MR_T_END)
         return close_level(writer);
@@ -74,7 +97,9 @@ static bool add(struct codec_writer *writer, struct bytes name, int type, const 
         return false;
     if (type == MR_T_ARRAY || type == MR_T_OBJECT)
         return type == MR_T_ARRAY ? open_level(writer, '[', ']') : open_level(writer, '{', '}');
-    return add_scalar(json, type, value) && output_byte(json, ',');
+    bool typed = codec->format != REGISTRY_JSON;
+    return (typed ? add_typed(writer, type, value) : add_scalar(json, type, value)) &&
+           output_byte(json, ',');
 }
 
 /* Find out why `add` has failed, and keep the cause for codec_finish. */
@@ -136,7 +161,7 @@ int codec_write(struct format_codec *codec, struct bytes name, int type, const v
     bool opens = writer->state == WRITER_EMPTY && name.data;
     if (writer->state == WRITER_EMPTY)
         writer->state = opens ? WRITER_MEMBERS : WRITER_VALUE;
-    if ((opens && !open_level(writer, '{', '}')) || !add(writer, name, type, value))
+    if ((opens && !open_level(writer, '{', '}')) || !add(codec, name, type, value))
         note_failure(codec, name, type, value);
     return 0;
 }
@@ -181,6 +206,7 @@ static int encode(struct format_codec *codec, struct bytes json, mr_buf *ret)
     const struct registry_schema *registered = writer->registered;
     const struct avro_schema *avro = registered ? registered->avro : schema->avro;
     const struct protobuf_message *type = registered ? writer->type : schema->type;
+    const struct marked_json marked = { json, bytes_of(writer->marks.data, writer->marks.len) };
     struct out *data = &writer->data;
     char reason[CODEC_TEXT_SIZE];
     int r = 0;
@@ -188,9 +214,9 @@ static int encode(struct format_codec *codec, struct bytes json, mr_buf *ret)
     if (schema->framing == FRAMING_ALWAYS)
         registry_write_frame(data, registered ? registered->id : (uint32_t)schema->id, type);
     if (avro)
-        r = avro_from_json(avro, json, data, reason, sizeof(reason));
+        r = avro_from_marked_json(avro, &marked, data, reason, sizeof(reason));
     else if (type)
-        r = protobuf_from_json(type, json, data, reason, sizeof(reason));
+        r = protobuf_from_marked_json(type, &marked, data, reason, sizeof(reason));
     else if (data->len)
         out_bytes(data, json.data, json.len);
     if (r)

@@ -61,19 +61,24 @@ static int decode_protobuf(struct decoding *decoding)
     return status == -EBADMSG ? misfit(decoding, "does not fit the schema") : status;
 }
 
-/* With FRAMING_ANY, a value that begins with a zero is framed if the rest of it fits the schema. */
+/* With FRAMING_ANY, a value must fit the schema in exactly one of the two forms. */
 static int decode_avro(const struct decoding *decoding)
 {
     const struct record_schema *schema = decoding->schema;
     struct datums *datums = &decoding->decoder->datums;
     struct bytes rest;
     uint32_t id;
-    int status = -EBADMSG;
-    if (!decoding->tag.data && schema->framing == FRAMING_ANY &&
-        registry_frame(decoding->data, &id, &rest))
+    int status = avro_read(schema->avro, NULL, decoding->data, datums);
+    if (status != -ENOMEM && !decoding->tag.data && schema->framing == FRAMING_ANY &&
+        registry_frame(decoding->data, &id, &rest)) {
+        bool fits_whole = status == 0;
         status = avro_read(schema->avro, NULL, rest, datums);
-    if (status == -EBADMSG)
-        status = avro_read(schema->avro, NULL, decoding->data, datums);
+        if (fits_whole && status == 0)
+            return misfit(decoding, "fits the schema both with and without a schema id at its "
+                                    "start: set the property framed to true or false");
+        if (fits_whole && status == -EBADMSG)
+            status = avro_read(schema->avro, NULL, decoding->data, datums);
+    }
     return status == -EBADMSG ? misfit(decoding, "does not fit the schema") : status;
 }
 

@@ -34,7 +34,8 @@
  *   schema=TEXT    the Avro schema, or the .proto file. It is the last option: it takes the rest.
  *   message=NAME   the Protobuf message (the first one)
  *   schema_id=N    records begin with this id, in Confluent's framing; others are bad data
- *   framed=BOOL    whether records begin with an id (both forms are read, and none is written)
+ *   framed=BOOL    whether records begin with an id. By default none is written, and Avro has none;
+ *                  JSON and Protobuf, whose two forms can't be confused, are read in both.
  *   registry=URL   each record is read with the schema that its id names; `schema` is then the
  *                  reader's schema. A worker process has no network, so this needs --trusted.
  *   subject=NAME   to write with a registry: `schema` is registered under this subject. Without
@@ -44,6 +45,10 @@
  * times of day are texts, decimals are numbers, and a union is the value of its branch. A Protobuf
  * field that is not set has its default, or is null if the schema tells these apart. Of two
  * members of the same name, a path finds the last one.
+ *
+ * TIMES. mr_time and mr_write_time count milliseconds: since 1970, or for a time of day since
+ * midnight. mr_int and mr_write_int count in the unit of the schema, such as days for Avro's date
+ * and microseconds for timestamp-micros; for Protobuf's Timestamp, in milliseconds.
  *
  * A PATH leads from a value to a part of it: "price", "address.city", "items[0].name", "[2]". ""
  * is the value itself. A backslash takes the next character as part of a name: "host\\.name".
@@ -234,9 +239,10 @@ static inline void mr_write_end(mr_codec *c)
 }
 
 /* Encodes the record. In Avro and Protobuf, each value is converted from its JSON form to the type
- * of its field: a text in a field of bytes is base64, and a union takes the branch that suits this
- * form best. A field that is left out gets its default or null. One that the schema lacks, a value
- * that does not fit, and a text that is not UTF-8 are MR_EDATA. */
+ * of its field: base64 converts between texts and bytes, and a time in a plain integer is
+ * milliseconds. A union takes the branch that suits the value best. A field that is left out gets
+ * its default or null. One that the schema lacks, a value that does not fit, and a text that is not
+ * UTF-8 are MR_EDATA. */
 MR_CHECKED static inline int mr_finish(mr_codec *c, mr_buf *ret)
 {
     return c->f->finish(c, ret);

@@ -28,6 +28,7 @@
 #include "protocol/formats/datum.h"
 
 struct avro_schema;
+struct marked_json;
 
 /* Parse a schema. `references` are other schemas whose named types this schema uses. Each reference
  * may use the types of earlier ones. Returns 0, -ENOMEM, or -EINVAL with a message in `error`. */
@@ -54,9 +55,14 @@ struct bytes avro_missing(
  * message in `error` that names the field. After an error `data` has its old length. */
 int avro_from_json(const struct avro_schema *schema, struct bytes json, struct out *data,
     char *error, size_t error_size) MUST_CHECK;
-/* Like avro_from_json, but a number for a date or a timestamp is in the unit of its type. */
+/* Like avro_from_json, but a number for a date or a timestamp is in the unit of its type, and
+ * UUIDs and times of day must be valid. */
 int avro_from_json_in_units(const struct avro_schema *schema, struct bytes json, struct out *data,
     char *error, size_t error_size) MUST_CHECK;
+/* Like avro_from_json_in_units. Marks choose the branch of a union, and a marked time is also
+ * accepted, as milliseconds, for an integer or a time of day. */
+int avro_from_marked_json(const struct avro_schema *schema, const struct marked_json *json,
+    struct out *data, char *error, size_t error_size) MUST_CHECK;
 
 /* Append the fields as SQL columns: "id" BIGINT, "tags" ARRAY<VARCHAR>. Recursive types and unions
  * of different types become VARCHAR columns that hold JSON. Appends nothing if the schema is not a

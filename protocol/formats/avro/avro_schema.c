@@ -131,6 +131,7 @@ static void set_logical(struct avro_type *type, const struct json_value *json)
     }
     if (type->kind == AVRO_FIXED && type->size == 16 && bytes_equal_text(name, "uuid"))
         type->logical = AVRO_UUID;
+    type->is_uuid_text = type->kind == AVRO_STRING && bytes_equal_text(name, "uuid");
     if ((type->kind == AVRO_FIXED || type->kind == AVRO_BYTES) &&
         bytes_equal_text(name, "decimal")) {
         int64_t precision = json_member_count(json, "precision", 0);

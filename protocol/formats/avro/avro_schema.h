@@ -46,6 +46,7 @@ struct avro_field {
 struct avro_type {
     enum avro_kind kind;
     enum avro_logical logical;
+    bool is_uuid_text;    /* a string with the logical type uuid */
     int64_t unit;         /* for times and timestamps: units per second */
     int precision, scale; /* for decimals */
     size_t size;          /* for fixed: the size in bytes */

@@ -11,6 +11,7 @@
 #include "protocol/formats/avro/avro_schema.h"
 #include "protocol/formats/iso_time.h"
 #include "protocol/formats/json/decimal.h"
+#include "protocol/formats/json/json_marks.h"
 #include "protocol/formats/json/record_error.h"
 #include "protocol/formats/uuid_text.h"
 #include "protocol/text/base64.h"
@@ -20,6 +21,7 @@ enum { DEFAULT_LEN_MAX = 1 << 20 };
 struct avro_writer {
     struct output data;
     struct record_error error;
+    struct marked_json json;
     int depth;
     bool in_units;   /* see avro_from_json_in_units */
     bool is_default; /* the value is a default in a schema: see avro_encode_default */
@@ -79,13 +81,21 @@ static int read_time(
     return 0;
 }
 
+/* Return whether a number in the unit of a time of day is within a day. */
+static bool is_within_day(const struct avro_type *type, int64_t number)
+{
+    return number >= 0 && number / (type->unit / 1000) < ISO_MS_PER_DAY;
+}
+
 /* Write an int or a long. */
 static int write_integer(
     struct avro_writer *writer, const struct avro_type *type, const struct json_value *value)
 {
-    bool plain = writer->is_default || (writer->in_units && value->kind == JSON_IS_NUMBER);
-    enum avro_logical logical = plain ? AVRO_PLAIN : type->logical;
     int64_t number = 0;
+    bool plain = writer->is_default ||
+                 (writer->in_units && (value->kind == JSON_IS_NUMBER ||
+                                          (type->logical && !json_to_int(value, &number))));
+    enum avro_logical logical = plain ? AVRO_PLAIN : type->logical;
     int status = 0;
     if (logical == AVRO_DATE) {
         status = read_time(writer, value, 1000, &number);
@@ -93,6 +103,9 @@ static int write_integer(
             number = divide_down(number, ISO_MS_PER_DAY);
     } else if (logical == AVRO_TIMESTAMP) {
         status = read_time(writer, value, type->unit, &number);
+    } else if (json_marked_time(&writer->json, value, &number)) {
+        if (logical == AVRO_TIME && __builtin_mul_overflow(number, type->unit / 1000, &number))
+            status = -ERANGE;
     } else if (logical != AVRO_TIME || value->kind != JSON_IS_STRING ||
                iso_clock_read(value->text, type->unit, &number)) {
         status = json_to_int(value, &number);
@@ -104,6 +117,8 @@ static int write_integer(
     if (status == -ERANGE || (!status && type->kind == AVRO_INT && number != (int32_t)number))
         return record_error_expected(&writer->error,
             type->kind == AVRO_INT ? "an integer of 32 bits" : "an integer of 64 bits", value);
+    if (!status && writer->in_units && type->logical == AVRO_TIME && !is_within_day(type, number))
+        return record_error_expected(&writer->error, "a time within a day", value);
     return status ? status : write_long(writer, number);
 }
 
@@ -201,10 +216,14 @@ static int write_binary(
     return 0;
 }
 
-static int write_string(struct avro_writer *writer, const struct json_value *value)
+static int write_string(
+    struct avro_writer *writer, const struct avro_type *type, const struct json_value *value)
 {
+    uint8_t uuid[UUID_SIZE];
     if (value->kind != JSON_IS_STRING)
         return record_error_expected(&writer->error, "a string", value);
+    if (writer->in_units && type->is_uuid_text && !uuid_text_read(value->text, uuid))
+        return record_error_expected(&writer->error, "a UUID", value);
     return write_bytes(writer, value->text);
 }
 
@@ -411,6 +430,30 @@ static enum suits suits(const struct avro_type *type, const struct json_value *v
     return SUITS_NOT;
 }
 
+static enum suits suits_time(const struct avro_type *type)
+{
+    if (type->logical == AVRO_TIMESTAMP)
+        return SUITS_EXACTLY;
+    if (type->kind == AVRO_LONG && type->logical == AVRO_PLAIN)
+        return SUITS;
+    return type->logical == AVRO_DATE || type->logical == AVRO_TIME || type->kind == AVRO_STRING
+               ? SUITS_CONVERTED
+               : SUITS_NOT;
+}
+
+static enum suits suits_binary(const struct avro_type *type, struct bytes base64)
+{
+    while (base64.len && base64.data[base64.len - 1] == '=')
+        base64.len--;
+    if (type->logical == AVRO_DECIMAL)
+        return SUITS_NOT;
+    if (type->kind == AVRO_FIXED)
+        return type->size == base64.len * 3 / 4 ? SUITS : SUITS_NOT;
+    return type->kind == AVRO_BYTES    ? SUITS
+           : type->kind == AVRO_STRING ? SUITS_CONVERTED
+                                       : SUITS_NOT;
+}
+
 /* Return the index of the union branch that best matches the value, the first on a tie; or -1. */
 static int64_t choose_branch(
     struct avro_writer *writer, const struct avro_type *type, const struct json_value *value)
@@ -426,8 +469,12 @@ static int64_t choose_branch(
     }
     if (type->count == 2 && null >= 0)
         return value->kind == JSON_IS_NULL ? null : 1 - null;
+    enum json_mark mark = json_mark_of(&writer->json, value);
     for (size_t i = 0; i < type->count; i++) {
-        enum suits found = suits(type->fields[i].type, value);
+        const struct avro_type *one = type->fields[i].type;
+        enum suits found = mark == JSON_MARK_TIME     ? suits_time(one)
+                           : mark == JSON_MARK_BINARY ? suits_binary(one, value->text)
+                                                      : suits(one, value);
         if (found > best) {
             best = found;
             branch = (int64_t)i;
@@ -469,6 +516,10 @@ static int write_nested(
 static int write_value(
     struct avro_writer *writer, const struct avro_type *type, const struct json_value *value)
 {
+    /* Base64 can look like a number or a symbol. */
+    if (json_mark_of(&writer->json, value) == JSON_MARK_BINARY && type->kind != AVRO_UNION &&
+        !suits_binary(type, value->text))
+        return record_error_set(&writer->error, "can't hold these bytes");
     switch (type->kind) {
     case AVRO_NULL: return write_null(writer, value);
     case AVRO_BOOLEAN: return write_boolean(writer, value);
@@ -478,7 +529,7 @@ static int write_value(
     case AVRO_DOUBLE: return write_real(writer, type, value);
     case AVRO_BYTES:
     case AVRO_FIXED: return write_binary(writer, type, value);
-    case AVRO_STRING: return write_string(writer, value);
+    case AVRO_STRING: return write_string(writer, type, value);
     case AVRO_ENUM: return write_enum(writer, type, value);
     case AVRO_RECORD:
     case AVRO_ARRAY:
@@ -488,15 +539,16 @@ static int write_value(
     return -EINVAL;
 }
 
-static int write_whole(const struct avro_schema *schema, struct bytes json, bool in_units,
+static int write_whole(const struct avro_schema *schema, struct marked_json json, bool in_units,
     struct out *data, char *error, size_t error_size)
 {
-    struct avro_writer writer = {
-        .data = output_to(data), .error = { error, error_size, NULL }, .in_units = in_units
-    };
+    struct avro_writer writer = { .data = output_to(data),
+        .error = { error, error_size, NULL },
+        .json = json,
+        .in_units = in_units };
     struct json_values values;
     size_t len = data->len;
-    int status = json_values_read(json, &values);
+    int status = json_values_read(json.text, &values);
     if (status == -EBADMSG)
         return record_error_set(&writer.error, "is no valid JSON");
     if (status)
@@ -511,13 +563,20 @@ static int write_whole(const struct avro_schema *schema, struct bytes json, bool
 int avro_from_json(const struct avro_schema *schema, struct bytes json, struct out *data,
     char *error, size_t error_size)
 {
-    return write_whole(schema, json, false, data, error, error_size);
+    return write_whole(
+        schema, (struct marked_json){ .text = json }, false, data, error, error_size);
 }
 
 int avro_from_json_in_units(const struct avro_schema *schema, struct bytes json, struct out *data,
     char *error, size_t error_size)
 {
-    return write_whole(schema, json, true, data, error, error_size);
+    return write_whole(schema, (struct marked_json){ .text = json }, true, data, error, error_size);
+}
+
+int avro_from_marked_json(const struct avro_schema *schema, const struct marked_json *json,
+    struct out *data, char *error, size_t error_size)
+{
+    return write_whole(schema, *json, true, data, error, error_size);
 }
 
 int avro_encode_default(

@@ -29,6 +29,7 @@
 
 #include "protocol/formats/datum.h"
 
+struct marked_json;
 struct protobuf_schema;
 struct protobuf_message; /* belongs to its schema */
 
@@ -74,6 +75,9 @@ int protobuf_read(const struct protobuf_message *message, const struct protobuf_
  * text in `error` that names the field. After an error `data` has its old length. */
 int protobuf_from_json(const struct protobuf_message *message, struct bytes json, struct out *data,
     char *error, size_t error_size) MUST_CHECK;
+/* Like protobuf_from_json. A marked time is also accepted, as milliseconds, for an integer. */
+int protobuf_from_marked_json(const struct protobuf_message *message,
+    const struct marked_json *json, struct out *data, char *error, size_t error_size) MUST_CHECK;
 
 /* Append the fields as SQL columns: "id" BIGINT, "tags" ARRAY<VARCHAR>. A recursive type becomes a
  * VARCHAR column that holds JSON. */

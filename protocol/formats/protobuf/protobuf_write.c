@@ -9,6 +9,7 @@
 
 #include "protocol/base/varint.h"
 #include "protocol/formats/iso_time.h"
+#include "protocol/formats/json/json_marks.h"
 #include "protocol/formats/json/record_error.h"
 #include "protocol/formats/protobuf/protobuf_schema.h"
 #include "protocol/text/base64.h"
@@ -16,6 +17,7 @@
 struct protobuf_writer {
     struct output data;
     struct record_error error;
+    const struct marked_json *json;
     int depth;
 };
 
@@ -79,7 +81,13 @@ static int read_integer(struct protobuf_writer *writer, const struct protobuf_fi
     bool is_long = field->kind == PROTOBUF_INT64 || field->kind == PROTOBUF_SINT64 ||
                    field->kind == PROTOBUF_SFIXED64;
     int64_t number = 0;
-    int status = wide ? json_to_uint(value, ret) : json_to_int(value, &number);
+    int status;
+    if (json_marked_time(writer->json, value, &number)) {
+        *ret = (uint64_t)number;
+        status = wide && number < 0 ? -ERANGE : 0;
+    } else {
+        status = wide ? json_to_uint(value, ret) : json_to_int(value, &number);
+    }
     if (status == -EINVAL)
         return record_error_expected(&writer->error, "an integer", value);
     if (wide)
@@ -154,6 +162,8 @@ static int write_number(struct protobuf_writer *writer, const struct protobuf_fi
     const struct json_value *value)
 {
     uint64_t bits;
+    if (json_mark_of(writer->json, value) == JSON_MARK_BINARY) /* base64 can look like a number */
+        return record_error_set(&writer->error, "can't hold these bytes");
     if (field->kind == PROTOBUF_FLOAT || field->kind == PROTOBUF_DOUBLE)
         return write_real(writer, field, value);
     int status = read_bits(writer, field, value, &bits);
@@ -349,6 +359,8 @@ static int write_timestamp(struct protobuf_writer *writer, const struct protobuf
     const struct json_value *value)
 {
     struct iso_time time = { 0 };
+    if (json_mark_of(writer->json, value) == JSON_MARK_BINARY)
+        return record_error_set(&writer->error, "can't hold these bytes");
     if ((value->kind != JSON_IS_STRING || iso_time_read(value->text, &time)) &&
         json_to_int(value, &time.ms))
         return record_error_expected(
@@ -404,11 +416,19 @@ static int write_message(struct protobuf_writer *writer, const struct protobuf_m
 int protobuf_from_json(const struct protobuf_message *message, struct bytes json, struct out *data,
     char *error, size_t error_size)
 {
-    struct protobuf_writer writer = { .data = output_to(data),
-        .error = { error, error_size, NULL } };
+    const struct marked_json unmarked = { .text = json };
+    return protobuf_from_marked_json(message, &unmarked, data, error, error_size);
+}
+
+int protobuf_from_marked_json(const struct protobuf_message *message,
+    const struct marked_json *json, struct out *data, char *error, size_t error_size)
+{
+    struct protobuf_writer writer = {
+        .data = output_to(data), .error = { error, error_size, NULL }, .json = json
+    };
     struct json_values values;
     size_t len = data->len;
-    int status = json_values_read(json, &values);
+    int status = json_values_read(json->text, &values);
     if (status == -EBADMSG)
         return record_error_set(&writer.error, "is no valid JSON");
     if (status)

@@ -224,7 +224,7 @@ def test_fields_of_avro():
         (TIME, "at", b'"1970-01-01T00:00:00.001Z"'), (TEXT, "at", b'"1970-01-01T00:00:00.001500Z"'),
         (TIME, "day", b'"1970-01-02T00:00:00.000Z"'), (TEXT, "token", f'"{order["token"]}"'.encode()),
         (TEXT, "note", "the field 'note' is null"), (INT, "tags.b", "the field 'tags.b' is missing"),
-        (TEXT, "raw", "the field 'raw' is binary, not a text"), (INT, "at", "the field 'at' is a time, not an integer"),
+        (TEXT, "raw", "the field 'raw' is binary, not a text"), (INT, "at", b"1500"),
         (UINT, "count", "the field 'count' is not an unsigned integer of 64 bits"),
         (INT, "price", "the field 'price' is not an integer of 64 bits")])
     assert convert([data[:-1], data + b"\0"], AVRO) == ["from: the value does not fit the schema"] * 2
@@ -233,6 +233,72 @@ def test_fields_of_avro():
                     target=f"avro schema={json.dumps(avro_record('R', n='int'))}")
     assert found == ["to: the field 'n' must be an integer of 32 bits, not 2147483648",
                      "to: the field 'n' is missing and has no default", "to: the field 'm' is not in the schema"], found
+
+
+def avro_of(schema, options=""):
+    return f"avro {options} schema={json.dumps(schema)}"
+
+
+def logical(kind, name):
+    return {"type": kind, "logicalType": name}
+
+
+def test_avro_is_framed_only_if_the_setting_says_so():
+    schema = avro_record("R", id="long", xs={"type": "array", "items": "int"})
+    both = to_avro(schema, {"id": 0, "xs": [4, 3, 2, 5]})
+    found = convert([both, b"\0\0\0\0\7\2\0"], avro_of(schema))
+    assert found[0] == b'{"id":0,"xs":[4,3,2,5]}' and "add framed=true" in found[1], found
+    assert convert([both], avro_of(schema, "framed=true")) == [b'{"id":5,"xs":[]}']
+
+
+def test_integers_are_in_the_unit_of_the_schema():
+    for kind, name, numbers in (("int", "date", [19000, -1]), ("int", "time-millis", [0, 86399999]),
+                                ("long", "time-micros", [86399999999]), ("long", "timestamp-millis", [-1]),
+                                ("long", "timestamp-micros", [1700000000123456, -1, -2**63, 2**63 - 1]),
+                                ("long", "timestamp-nanos", [1700000000123456789])):
+        records, setting = [to_avro(kind, number) for number in numbers], avro_of(logical(kind, name))
+        assert list(map(int, convert([(f"{INT} ", data) for data in records], setting))) == numbers, name
+        assert convert([(f"{INT} ", data) for data in records], setting, setting) == records, name
+    assert convert(['"19000"'], target=avro_of(logical("int", "date"))) == [to_avro("int", 19000)]
+
+
+def test_times_and_bytes_keep_their_types():
+    ms, pair = 1700000000123, {"type": "fixed", "name": "Pair", "size": 2}
+    for kind, value, schema, expected in (
+            (TIME, ms, "long", to_avro("long", ms)), (TIME, ms, logical("int", "date"), to_avro("int", 19675)),
+            (TIME, 5, logical("long", "time-micros"), to_avro("long", 5000)),
+            (TIME, ms, ["null", "string", "long"], b"\4" + to_avro("long", ms)),
+            (TIME, 5, [logical("int", "date"), logical("long", "timestamp-micros")], b"\2" + to_avro("long", 5000)),
+            (BINARY, "aGk=", ["string", "bytes"], b"\2\4hi"), (BINARY, "", ["string", "bytes"], b"\2\0"),
+            (TEXT, "aGk=", ["bytes", "string"], b"\2\x08aGk="), (BINARY, "aGk=", [pair, "bytes"], b"\0hi"),
+            (BINARY, "aA==", [pair, "bytes"], b"\2\2h"),
+            (BINARY, "1234", "long", "to: the record can't hold these bytes")):
+        found = convert([(f"{kind} ", json.dumps(value))], target=avro_of(schema))
+        assert found == [expected], (schema, found)
+    check_reads(to_avro("long", 5999), avro_of(logical("long", "time-micros")),
+                [(TIME, "", b'"1970-01-01T00:00:00.005Z"')])
+    wrapper = 'protobuf message=W schema=syntax = "proto3"; import "google/protobuf/timestamp.proto"; '
+    wrapper += "message W { int64 ms = 1; google.protobuf.Timestamp at = 2; }"
+    assert convert([("!time", "{}")], target=wrapper) == [b"\x08\x05"]
+    check_reads(b"\x12\2\x08\2", wrapper, [(INT, "at", b"2000")])
+    check_reads(b"\x12\2\x10\1", wrapper, [(INT, "at", "the field 'at' is not an integer of 64 bits")])
+
+
+def test_floats_are_exact_integers():
+    check_reads(to_avro("float", 2.0**31), avro_of("float"),
+                [(kind, "", b"2147483648") for kind in (INT, UINT, NUMBER)])
+    numbers = [2.0**62, -2.0**63, 2.0**63, 0.5, float("nan")]
+    found = convert([(f"{INT} ", to_avro("double", x)) for x in numbers], avro_of("double"))
+    assert found == [b"%d" % 2**62, b"%d" % -2**63] + ["the value is not an integer of 64 bits"] * 3, found
+    check_reads(to_avro("double", 2.0**63), avro_of("double"), [(UINT, "", b"%d" % 2**63)])
+    assert convert([(f"{NUMBER} ", str(2**62))], target=avro_of("long")) == [to_avro("long", 2**62)]
+
+
+def test_logical_types_are_checked():
+    for schema, texts, expected in ((logical("string", "uuid"), ['"x"', '""'], "must be a UUID"),
+                                    (logical("int", "time-millis"), ["86400000", "-1"], "within a day"),
+                                    (logical("long", "time-micros"), ["86400000000"], "within a day")):
+        assert all(expected in str(found) for found in convert(texts, target=avro_of(schema))), schema
 
 
 # ---- Protobuf ------------------------------------------------------------------------------------

@@ -5,7 +5,7 @@
  *     none          all of it, part by part
  *     TYPE PATH     the part at the path, read as the type with this number
  *     ?TYPE PATH    the result of this read
- *     !WORD         a mistake
+ *     !WORD         a mistake, or a fixed record
  */
 #include <millrace/formats.h>
 
@@ -70,6 +70,10 @@ static int make_mistake(mr_task *t, mr_codec *to, mr_value value, const mr_rec *
         return !mr_codec_of(t, "other");
     if (is(r->key, "!each"))
         return mr_each(value, &other, NULL);
+    if (is(r->key, "!time")) {
+        mr_write_time(to, "ms", 5);
+        return 0;
+    }
     mr_write_array(to, "a");
     if (is(r->key, "!name"))
         mr_write_null(to, "b");

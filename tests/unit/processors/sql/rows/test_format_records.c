@@ -80,6 +80,27 @@ TEST(format_records, reads_avro)
     sql_topics_done(&topics);
 }
 
+#define LIST                                                                                       \
+    "'{\"type\":\"record\",\"name\":\"r\",\"fields\":[{\"name\":\"id\",\"type\":\"long\"},"        \
+    "{\"name\":\"xs\",\"type\":{\"type\":\"array\",\"items\":\"int\"}}]}'"
+
+TEST(format_records, does_not_guess_the_framing_of_avro)
+{
+    struct sql_topics topics;
+    sql_topics_init(&topics);
+    add_hex(&topics, "t", "00080806040a00");   /* valid in both forms */
+    add_hex(&topics, "t", "000a020202020200"); /* begins like a frame */
+    static const struct example examples[] = {
+        { "CREATE STREAM t WITH (format='avro', schema=" LIST "); SELECT * FROM t",
+            "0|[1,1,1,1,1]\nskipped 1: the value fits the schema both with and without a schema id "
+            "at its start: set the property framed to true or false\n" },
+        { "CREATE STREAM t WITH (format='avro', framed='false', schema=" LIST "); SELECT * FROM t",
+            "0|[4,3,2,5]\n0|[1,1,1,1,1]\n" },
+    };
+    check_select(&topics, examples, ARRAY_COUNT(examples));
+    sql_topics_done(&topics);
+}
+
 TEST(format_records, reads_protobuf)
 {
     struct sql_topics topics;
