@@ -88,8 +88,14 @@ static int dlopen_failed(const char *path, struct loader_result *result)
             path);
         return -EACCES;
     }
-    (void)snprintf(result->error, sizeof(result->error),
-        "it can't be loaded: %s (link it with -Wl,-z,defs to see what is missing)", error);
+    const char *advice =
+        strstr(error, "cannot open shared object file")
+            ? "the broker loads its own copy of the file, so $ORIGIN and relative paths do not "
+              "lead to a library beside it: link the library statically, install it, or name its "
+              "absolute directory with -Wl,-rpath"
+            : "link it with -Wl,-z,defs to see what is missing";
+    (void)snprintf(
+        result->error, sizeof(result->error), "it can't be loaded: %s (%s)", error, advice);
     return -ENOEXEC;
 }
 

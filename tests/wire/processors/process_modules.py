@@ -80,5 +80,13 @@ def test_an_internal_topic_shows_clients_only_its_records() -> None:
         assert b"copy-" not in topics and b"word-counts" in topics, topics
 
 
+def test_a_library_beside_the_plugin_is_refused_with_the_cause() -> None:
+    with harness.Broker() as broker, tempfile.TemporaryDirectory() as directory:
+        harness.run(["cc", "-shared", "-xc", "/dev/null", "-o", f"{directory}/libown.so"])
+        plugin = processors.build("words.c", directory, f"-L{directory}", "-Wl,--no-as-needed,-rpath,$ORIGIN", "-lown")
+        refused = processors.load(broker, plugin, "p", check=False)
+        assert refused.returncode == 1 and b"libown.so" in refused.stderr and b"own copy" in refused.stderr, refused
+
+
 if __name__ == "__main__":
     harness.main(globals())
