@@ -187,6 +187,32 @@ struct edge {
     double weight;
 };
 
+/* Return whether a word is a name, and not a piece of another notation such as `a, b`, `1 -> 2`,
+ * `1: 2` or `'a' 'b'`. Where the settings have a delimiter, only quotes are suspect. */
+static inline bool is_plain_name(const struct fields *f, mr_buf word)
+{
+    bool has_letter = false;
+    char last = word.p[word.n - 1];
+    if (word.p[0] == '"' || (word.p[0] == '\'' && last == '\''))
+        return false;
+    for (size_t i = 0; i < word.n && !f->delimiter; i++) {
+        unsigned char c = (unsigned char)word.p[i];
+        if (c == ',' || c == ';')
+            return false;
+        has_letter |= c >= 0x80 || (c >= '0' && c <= '9') || ((c | 32) >= 'a' && (c | 32) <= 'z');
+    }
+    return f->delimiter || (has_letter && last != ':');
+}
+
+static inline bool is_in_brackets(mr_buf text)
+{
+    static const char pairs[] = "[]{}()";
+    for (const char *pair = pairs; text.n && *pair; pair += 2)
+        if (text.p[0] == pair[0] && text.p[text.n - 1] == pair[1])
+            return true;
+    return false;
+}
+
 /* Read "from to" or "from to weight". */
 static inline int read_edge(struct fields *f, mr_buf value, struct edge *ret)
 {
@@ -198,6 +224,10 @@ static inline int read_edge(struct fields *f, mr_buf value, struct edge *ret)
         return verdict;
     if (!f->paths.n && ret->from.n == 1 && (ret->from.p[0] == '#' || ret->from.p[0] == '%'))
         return f->t->h->fail(f->t, MR_DEAD, "the value is a comment, not an edge");
+    if (!f->paths.n &&
+        (is_in_brackets(trim(value)) || !is_plain_name(f, ret->from) || !is_plain_name(f, ret->to)))
+        return f->t->h->fail(f->t, MR_DEAD,
+            "the value has punctuation around its names: set `delimiter`, or `fields` for JSON");
     if (ret->from.n > NAME_LEN_MAX || ret->to.n > NAME_LEN_MAX)
         return f->t->h->fail(f->t, MR_DEAD, "a name has more than 4096 bytes");
     return MR_OK;

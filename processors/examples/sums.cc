@@ -5,6 +5,7 @@
 #include <millrace/processor.hpp>
 
 #include <algorithm>
+#include <cstdio>
 #include <string>
 
 using namespace millrace;
@@ -34,11 +35,21 @@ static int merge(mr_acc *acc, mr_buf other) noexcept
     return MR_OK;
 }
 
+// Print six decimals, or 15 significant digits if those would change the number.
+static std::string text_of(double x)
+{
+    char digits[32];
+    std::snprintf(digits, sizeof(digits), "%.15g", x);
+    std::string fixed = std::to_string(x);
+    double shown = strtod(fixed.c_str(), nullptr);
+    return shown == x || shown == strtod(digits, nullptr) ? fixed : digits;
+}
+
 static int window(mr_task *t, const mr_window *, mr_rows *all)
 {
     for (const mr_row &r : rows(all)) {
         auto s = reinterpret_cast<const sum *>(r.value.p);
-        mr_emit(t, 0, r.key, buf(std::to_string(s->total) + " " + std::to_string(s->least)));
+        mr_emit(t, 0, r.key, buf(text_of(s->total) + " " + text_of(s->least)));
     }
     return MR_OK;
 }

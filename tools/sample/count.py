@@ -16,14 +16,18 @@ SIZE_MS = 60000
 STEP_MS = 10000
 TOP = 10
 TAG_MAX = 100
-TAG = re.compile(rb"#([0-9A-Za-z_\x80-\xff]*)")
+# Beyond ASCII, these end a tag: spaces, punctuation, symbols and emoji.
+ENDS = (r"\x80-\xa9\xab-\xb4\xb6-\xb9\xbb-\xbf\xd7\xf7\u060c\u061b-\u061f\u0964\u0965\u2000-\u200b\u200e-\u2bff"
+        r"\u3000-\u3004\u3008-\u3020\ufe00-\ufe6f\ufeff-\uff0f\uff1a-\uff20\uff5b-\uff65\U0001f000-\U0001faff")
+TAG = re.compile(rf"#(?:[0-9A-Za-z_]|[^\x00-\x7f{ENDS}])+")
+NOT_UTF8 = re.compile(r"[\udc80-\udcff]")
 
 
 def tags_of(text):
     """The tags as hashtags.c sees them: bytes, A-Z as a-z, 1 to 100 bytes behind the '#'."""
-    for match in TAG.finditer(text):
-        if 1 <= len(match.group(1)) <= TAG_MAX:
-            yield b"#" + match.group(1).lower()
+    for tag in TAG.findall(text.decode(errors="surrogateescape")):
+        if not NOT_UTF8.search(tag) and len(tag.encode()) <= 1 + TAG_MAX:
+            yield tag.encode().lower()
 
 
 def windows_of(timestamp_ms):

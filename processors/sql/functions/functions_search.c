@@ -186,20 +186,55 @@ enum { TAG_MAX = 100 };
 typedef uint8_t tag_block __attribute__((vector_size(16)));
 
 /* Copy a block of text in lower case. Returns the number of leading bytes that can be part of a
- * tag: letters, digits, _ and all non-ASCII bytes. */
+ * tag in ASCII: letters, digits and _. */
 static size_t copy_tag_block(const char *from, char *to)
 {
     tag_block text;
     memcpy(&text, from, sizeof(text));
     tag_block letter = (tag_block)((tag_block)((text | 0x20) - 'a') < 26);
-    tag_block others = ~(letter | (tag_block)((tag_block)(text - '0') < 10) |
-                         (tag_block)(text == '_') | (tag_block)(text >= 0x80));
+    tag_block others =
+        ~(letter | (tag_block)((tag_block)(text - '0') < 10) | (tag_block)(text == '_'));
     text |= letter & 0x20;
     memcpy(to, &text, sizeof(text));
     uint64_t low = le_get64(&others), high = le_get64((const char *)&others + 8);
     size_t in_high = high ? (size_t)__builtin_ctzll(high) / 8 : 8;
     size_t in_low = (size_t)__builtin_ctzll(low | UINT64_C(1) << 63) / 8;
     return in_low + (!low) * (1 + in_high);
+}
+
+/* Return whether a character beyond ASCII is a space, punctuation, a symbol or an emoji. */
+static bool ends_tag(unsigned code)
+{
+    static const unsigned ranges[][2] = { { 0x80, 0xa9 }, { 0xab, 0xb4 }, { 0xb6, 0xb9 },
+        { 0xbb, 0xbf }, { 0xd7, 0xd7 }, { 0xf7, 0xf7 }, { 0x60c, 0x60c }, { 0x61b, 0x61f },
+        { 0x964, 0x965 }, { 0x2000, 0x200b }, { 0x200e, 0x2bff }, { 0x3000, 0x3004 },
+        { 0x3008, 0x3020 }, { 0xfe00, 0xfe6f }, { 0xfeff, 0xff0f }, { 0xff1a, 0xff20 },
+        { 0xff5b, 0xff65 }, { 0x1f000, 0x1faff } };
+    for (size_t i = 0; i < ARRAY_COUNT(ranges) && code >= ranges[i][0]; i++)
+        if (code <= ranges[i][1])
+            return true;
+    return false;
+}
+
+/* Continue to copy a tag of `len` bytes at a character beyond ASCII. Returns its length, or 0 if it
+ * is not UTF-8. */
+static size_t continue_tag(const char *from, char *to, size_t len)
+{
+    while (from[len] & 0x80) {
+        uint8_t lead = (uint8_t)from[len];
+        uint32_t size = lead >= 0xf0 ? 4 : lead >= 0xe0 ? 3 : 2;
+        size_t at = 0, block;
+        if (!bytes_utf8(bytes_of(from + len, size)))
+            return 0;
+        if (ends_tag(character_take(value_text(from + len, size), &at)))
+            break;
+        memcpy(to + len, from + len, size);
+        len += size;
+        do
+            len += block = copy_tag_block(from + len, to + len);
+        while (block == sizeof(tag_block));
+    }
+    return len;
 }
 
 /* HASHTAGS(text): its tags, as the example processor `hashtags` finds them. */
@@ -222,6 +257,8 @@ static struct sql_value hashtags(const struct sql_expr *expr, struct sql_frame *
         do
             len += block = copy_tag_block(from + len, to + 3 + len);
         while (block == sizeof(tag_block));
+        if (from[len] & 0x80)
+            len = continue_tag(from, to + 3, len);
         at += len;
         if (!len || len > TAG_MAX)
             continue;

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """The example processors do what their comments say: `millrace process test` with small inputs."""
 
+import base64
 import json
 import math
 import pathlib
@@ -9,6 +10,9 @@ import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 import harness
+
+sys.path.append(str(harness.ROOT / "tools" / "sample"))
+import count as reference
 
 EXAMPLES = harness.BUILD / "processors"
 
@@ -42,6 +46,19 @@ def test_hashtags_of_a_field() -> None:
     found = run("hashtags", posts, *configs(field="text", window_hop_step_ms="60s"))
     assert [json.loads(value)["tag"] for _, value in found["trending"]] == ["#café"], found
     assert found["hashtags.dead"] == [(None, "#plain")], found
+
+
+def test_hashtags_end_at_signs_and_are_utf8() -> None:
+    def counted(*posts: bytes) -> dict[str, int]:
+        found = run("hashtags", [{"value_base64": base64.b64encode(post).decode()} for post in posts],
+                    *configs(window_hop_step_ms="60s"))
+        return {row["tag"]: row["count"] for row in (json.loads(value) for _, value in found["trending"])}
+    posts = ["#go🚀 #Go… #go\u00a0x #go #🚀 #佐々木、#éA_1”#é".encode(), ("#go，" + "长" * 40 + " #" + "é" * 51).encode(),
+             b"#caf\xe9 #a\xed\xa0\x80 #b\xc0\x80 #c\x80 #d\xf0\x9f"]
+    expected = {"#go": 5, "#佐々木": 1, "#éa_1": 1, "#é": 1}
+    assert counted(*posts) == expected
+    assert sorted(tag.decode() for post in posts for tag in reference.tags_of(post)) == sorted(
+        tag for tag, number in expected.items() for _ in range(number))
 
 
 def test_words_beyond_ascii() -> None:
@@ -183,6 +200,29 @@ def test_regression() -> None:
         assert all(abs(got - wanted) < tolerance for got, wanted in zip(weights, (1, 2, -1))), weights
 
 
+def test_regression_of_unscaled_features() -> None:
+    """The last feature follows from the others, so it gets no weight."""
+    choice = random.Random(4)
+    houses = [(choice.uniform(40, 250), choice.randrange(1, 7)) for _ in range(2000)]
+    found = run("regression", values(*(f"{50000 + 3000 * area + 10000 * rooms + noise} {area} {rooms} {7 - rooms}"
+                                       for area, rooms in houses[:100] for noise in (-9000, 9000))))
+    assert [round(float(text), 3) for _, text in found["model"]] == [50000, 3000, 10000, 0], found["model"]
+    found = run("regression", values(*(f"{int(choice.random() < 1 / (1 + math.exp(6 - 0.03 * area - 0.5 * rooms)))} "
+                                       f"{area} {rooms}" for area, rooms in houses)), "-c", "logistic=true")
+    assert all(math.isclose(float(text), wanted, rel_tol=0.2)
+               for (_, text), wanted in zip(found["model"], (-6, 0.03, 0.5))), found["model"]
+
+
+def test_edges_in_other_notations_are_rejected() -> None:
+    for example in ("components", "pagerank"):
+        bad = ["a, b", "a ,b", "a,b 1", "a; b", '["a", "b"]', "[1 2]", '{"a": "b"}',
+               '"a" "b"', "'a' 'b'", "1 -> 2", "1: 2"]
+        found = run(example, values("10.0.0.1:80 #é", *bad))
+        assert [value for _, value in found[f"{example}.dead"]] == bad, found
+        found = run(example, values("a, b (c)", '["a", "b"]', "(1, 2)"), "-c", "delimiter=,")
+        assert [value for _, value in found[f"{example}.dead"]] == ['["a", "b"]', "(1, 2)"], found
+
+
 def test_components() -> None:
     found = run("components", values("b a", "c b", "x y", "a c", "bad"))
     assert found["components"] == [("a", "a"), ("b", "a"), ("c", "a"), ("x", "x"), ("y", "x")], found
@@ -234,6 +274,7 @@ def test_pagerank() -> None:
 def test_sums() -> None:
     found = run("sums", [{"key": "k", "value": text} for text in ("1.5", "2", "none")])
     assert found == {"sums": [("k", "3.500000 1.500000")], "sums.dead": [("k", "none")]}, found
+    assert run("sums", [{"key": "k", "value": text} for text in ("1e-7", "2e-7")]) == {"sums": [("k", "3e-07 1e-07")]}
 
 
 if __name__ == "__main__":

@@ -403,6 +403,9 @@ TEST(select, finds_hashtags_of_each_length)
     static const struct example examples[] = {
         { "SELECT HASHTAGS('#'), HASHTAGS('# ##a#B_9.#'), HASHTAGS('x#\xc3\x84z@[`{/:')",
             "[]|[\"#a\",\"#b_9\"]|[\"#\xc3\x84z\"]\n" },
+        { "SELECT HASHTAGS('#Go\xf0\x9f\x9a\x80 #go\xe2\x80\xa6#\xc3\xa9Z\xc3\xa9\xc2\xa0x "
+          "#\xe2\x9d\xa4')",
+            "[\"#go\",\"#go\",\"#\xc3\xa9z\xc3\xa9\"]\n" },
         { "SELECT tag FROM cells, UNNEST(HASHTAGS('#ABCDEFG #ABCDEFGH #ABCDEFGHIJKLMNO "
           "#ABCDEFGHIJKLMNOP#ABCDEFGHIJKLMNOPZ')) AS t(tag) WHERE a = 1",
             "#abcdefg\n#abcdefgh\n#abcdefghijklmno\n#abcdefghijklmnop\n#abcdefghijklmnopz\n" },
