@@ -61,7 +61,8 @@ static int decode_protobuf(struct decoding *decoding)
     return status == -EBADMSG ? misfit(decoding, "does not fit the schema") : status;
 }
 
-/* With FRAMING_ANY, a value must fit the schema in exactly one of the two forms. */
+/* With FRAMING_ANY, a value must fit the schema in exactly one of the two forms. Dialect 7 takes
+ * one that fits in both as framed. */
 static int decode_avro(const struct decoding *decoding)
 {
     const struct record_schema *schema = decoding->schema;
@@ -73,7 +74,7 @@ static int decode_avro(const struct decoding *decoding)
         registry_frame(decoding->data, &id, &rest)) {
         bool fits_whole = status == 0;
         status = avro_read(schema->avro, NULL, rest, datums);
-        if (fits_whole && status == 0)
+        if (fits_whole && status == 0 && !decoding->decoder->dialect_7)
             return misfit(decoding, "fits the schema both with and without a schema id at its "
                                     "start: set the property framed to true or false");
         if (fits_whole && status == -EBADMSG)

@@ -96,6 +96,8 @@ TEST(format_records, does_not_guess_the_framing_of_avro)
             "at its start: set the property framed to true or false\n" },
         { "CREATE STREAM t WITH (format='avro', framed='false', schema=" LIST "); SELECT * FROM t",
             "0|[4,3,2,5]\n0|[1,1,1,1,1]\n" },
+        { "/*+ dialect 7 */ CREATE STREAM t WITH (format='avro', schema=" LIST "); SELECT * FROM t",
+            "5|[]\n0|[1,1,1,1,1]\n" },
     };
     check_select(&topics, examples, ARRAY_COUNT(examples));
     sql_topics_done(&topics);
