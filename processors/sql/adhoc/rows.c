@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <stdio.h>
-#include <xxhash.h>
 
 #include "processors/sql/adhoc/file.h"
 #include "processors/sql/language/window.h"
@@ -91,55 +90,6 @@ void sql_needed_by(
             narrow(needed, (enum sql_pseudo)pseudo, (swapped ? mirrored : operators)[i],
                 value->constant.i);
     }
-}
-
-/* ---- the newest records of a table ----------------------------------------------------------- */
-
-static size_t slot_of(const struct sql_newest *newest, uint64_t hash)
-{
-    size_t at = hash & (newest->capacity - 1);
-    while (newest->hashes[at] && newest->hashes[at] != hash)
-        at = (at + 1) & (newest->capacity - 1);
-    return at;
-}
-
-static void newest_grow(struct sql_newest *newest)
-{
-    struct sql_newest grown = { .capacity = newest->capacity ? 2 * newest->capacity : 1024 };
-    grown.hashes = mem_zalloc(grown.capacity, sizeof(*grown.hashes));
-    grown.offsets = mem_zalloc(grown.capacity, sizeof(*grown.offsets));
-    for (size_t i = 0; i < newest->capacity; i++) {
-        if (!newest->hashes[i])
-            continue;
-        size_t at = slot_of(&grown, newest->hashes[i]);
-        grown.hashes[at] = newest->hashes[i];
-        grown.offsets[at] = newest->offsets[i];
-    }
-    grown.count = newest->count;
-    mem_free(newest->hashes);
-    mem_free(newest->offsets);
-    *newest = grown;
-}
-
-static uint64_t key_hash(struct bytes key)
-{
-    return XXH3_64bits(key.data ? key.data : (const uint8_t *)"", key.len) | 1;
-}
-
-static void newest_set(struct sql_newest *newest, struct bytes key, int64_t offset)
-{
-    uint64_t hash = key_hash(key);
-    if (newest->count * 4 >= newest->capacity * 3)
-        newest_grow(newest);
-    size_t at = slot_of(newest, hash);
-    newest->count += !newest->hashes[at];
-    newest->hashes[at] = hash;
-    newest->offsets[at] = offset;
-}
-
-static bool is_newest(const struct sql_newest *newest, struct bytes key, int64_t offset)
-{
-    return newest->capacity && newest->offsets[slot_of(newest, key_hash(key))] == offset;
 }
 
 /* ---- chunks ---------------------------------------------------------------------------------- */
@@ -451,8 +401,9 @@ static struct bytes table_key(struct sql_rows *rows, const struct record_view *v
 static bool read_row(struct sql_rows *rows, const struct record_view *view)
 {
     struct sql_scanner *scanner = rows->scanner;
-    if (scanner->newest && (!view->value.data || !is_newest(&scanner->newest[rows->partition],
-                                                     table_key(rows, view), view->offset)))
+    if (scanner->newest &&
+        (!view->value.data ||
+            !sql_newest_is(scanner->newest, table_key(rows, view), rows->partition, view->offset)))
         return false;
     uint32_t headers = read_headers(rows, view);
     const struct sql_record record = { view->key, view->value, view->timestamp, view->offset,
@@ -524,37 +475,37 @@ void sql_rows_done(struct sql_rows *rows)
 
 /* ---- scanners -------------------------------------------------------------------------------- */
 
-/* Find the newest record of each key. It reads the whole topic, but only the keys. */
-static int find_newest(struct sql_scanner *scanner)
+/* Find the newest record of each key. It reads the whole topic, but only the keys. Returns false if
+ * it must be repeated with `ordered`. An error sets scanner->status. */
+static bool find_newest(struct sql_scanner *scanner, bool ordered)
 {
     struct sql_scratch scratch = { 0 };
     struct sql_offsets *all = scanner->partitions;
-    struct sql_newest *newest = mem_zalloc(scanner->count, sizeof(*newest));
+    struct sql_newest *newest = scanner->newest;
     struct sql_rows rows;
     struct record_view view;
-    size_t size = scanner->count * sizeof(*all), bytes = 0;
-    size_t limit = NEWEST_SHARE * scanner->run->memory_max;
+    size_t size = scanner->count * sizeof(*all), limit = NEWEST_SHARE * scanner->run->memory_max;
     uint64_t records = atomic_load(&scanner->run->records);
     struct sql_offsets *copy = mem_alloc(size + 1);
+    bool added = true;
     memcpy(copy, all, size);
     scanner->partitions = copy;
+    sql_newest_done(newest);
+    sql_newest_init(newest, all, scanner->count, ordered, scanner->run->now_ms);
     sql_rows_init(&rows, scanner, &scratch);
-    while (!scanner->status && next_record(&rows, &view)) {
-        struct sql_newest *keys = &newest[rows.partition];
-        size_t before = keys->capacity;
-        newest_set(keys, table_key(&rows, &view), view.offset);
-        bytes += (keys->capacity - before) * (sizeof(*keys->hashes) + sizeof(*keys->offsets));
-        if (bytes > limit) /* no other thread uses the scanner yet */
+    while (added && !scanner->status && next_record(&rows, &view)) {
+        added = sql_newest_add(newest, table_key(&rows, &view), rows.partition, &view);
+        if (sql_newest_size(newest) > limit) /* no other thread uses the scanner yet */
             scanner->status =
                 sql_run_lacks_memory(scanner->run, "the list of the table's keys", limit);
     }
+    sql_newest_finish(newest);
     sql_rows_done(&rows);
     mem_free(copy);
     scanner->partitions = all;
-    scanner->newest = newest;
     scanner->next = 0;
     atomic_store(&scanner->run->records, records);
-    return scanner->status;
+    return added;
 }
 
 /* Restrict the offsets to those that the query needs. */
@@ -605,17 +556,18 @@ int sql_scanner_open(struct sql_scanner *scanner, struct sql_run *run, const str
         if (scanner->partitions[i].end > end)
             scanner->partitions[i].end = end;
     }
-    if (relation->kind == RELATION_TABLE && !from->as_of)
-        r = find_newest(scanner);
-    return r ? r : restrict_offsets(scanner, needed);
+    if (relation->kind == RELATION_TABLE && !from->as_of) {
+        scanner->newest = mem_zalloc(1, sizeof(*scanner->newest));
+        if (!find_newest(scanner, false))
+            (void)find_newest(scanner, true);
+    }
+    return scanner->status ? scanner->status : restrict_offsets(scanner, needed);
 }
 
 void sql_scanner_done(struct sql_scanner *scanner)
 {
-    for (size_t i = 0; scanner->newest && i < scanner->count; i++) {
-        mem_free(scanner->newest[i].hashes);
-        mem_free(scanner->newest[i].offsets);
-    }
+    if (scanner->newest)
+        sql_newest_done(scanner->newest);
     mem_free(scanner->newest);
     mem_free(scanner->partitions);
     mem_free(scanner->busy);

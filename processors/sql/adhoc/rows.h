@@ -9,6 +9,7 @@
 
 #include <pthread.h>
 
+#include "processors/sql/adhoc/newest.h"
 #include "processors/sql/adhoc/run.h"
 #include "processors/sql/adhoc/text_rows.h"
 #include "processors/sql/rows/reader.h"
@@ -25,13 +26,6 @@ struct sql_needed {
 void sql_needed_by(
     struct sql_needed *needed, const struct sql_from *from, const struct sql_expr *condition);
 
-/* The newest record of each key, which is a table's row. Keys are identified by their hashes. */
-struct sql_newest {
-    uint64_t *hashes; /* 0: a free slot */
-    int64_t *offsets;
-    size_t count, capacity;
-};
-
 /* The records of a topic that are still to be read. Several threads can use it. */
 struct sql_scanner {
     struct sql_run *run;
@@ -39,7 +33,7 @@ struct sql_scanner {
     struct sql_offsets *partitions; /* `start` is the next offset to read */
     int64_t *first;            /* first offset of each partition: a batch can begin before it */
     bool *busy;                /* per partition: its next chunk is being read */
-    struct sql_newest *newest; /* one per partition for a table; otherwise NULL */
+    struct sql_newest *newest; /* of a table; otherwise NULL */
     size_t count, next;
     pthread_mutex_t lock;
     pthread_cond_t changed;

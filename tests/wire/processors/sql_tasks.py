@@ -2,6 +2,7 @@
 
 import json
 import pathlib
+import random
 import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
@@ -124,6 +125,29 @@ def test_rows_keep_their_order_when_the_topics_get_partitions():
         settle(broker, "copy", 1080)
         assert sql(broker, "SELECT DISTINCT source, _partition FROM copy") == [
             [source, partition] for source, partition in enumerate([0, 1, 2, 3, 4, 5, 2, 3])]
+
+
+def test_a_key_of_a_table_in_several_partitions_has_one_row():
+    chance = random.Random(1)
+    lines = [{"partition": chance.randrange(3), "key": f"k{chance.randrange(150)}", "value": {"v": n} if n % 5 else None,
+              "timestamp": START_MS + n // 40 * 1000 - chance.choice([0, 0, 1500]) + n // 300 * 10**7 + 10**9 * (n == 99)}
+             for n in range(600)]
+    lines += [{"partition": 3, "key": key, "value": value, "timestamp": START_MS + 10**8}
+              for key, value in (("k1", {"v": -1}), ("k2", None))]
+    joined = "SELECT s.id, u.v FROM s JOIN u ON s.id = u.id"
+    with harness.Broker() as broker:
+        sql(broker, "CREATE TABLE u (id VARCHAR PRIMARY KEY, v BIGINT) WITH (partitions = 4)")
+        sql(broker, "CREATE STREAM s (id VARCHAR) WITH (partitions = 1)")
+        harness.millrace("produce", "u", "-J", "-q", broker=broker, input="\n".join(map(json.dumps, lines)))
+        sql(broker, "INSERT INTO s VALUES " + ", ".join(f"('k{n}')" for n in range(150)))
+        sql(broker, "CREATE TABLE copy WITH (partitions = 1) AS SELECT id, v FROM u")
+        settle(broker, "copy")
+        rows = sql(broker, "SELECT * FROM copy")
+        assert dict(rows)["k1"] == -1 and "k2" not in dict(rows)
+        assert sql(broker, "SELECT * FROM u") == sql(broker, joined) == rows
+        assert sql(broker, "SELECT COUNT(*) FROM u") == [[len(rows)]]
+        assert sql(broker, "SELECT v FROM u WHERE id IN ('k1', 'k2')") == [[-1]]
+        assert sql(broker, "SELECT v FROM u WHERE id IN ('k1', 'k2') AND _partition = 0") == []
 
 
 def test_odd_records_and_queries_over_the_results():
