@@ -7,6 +7,7 @@
 #include "processors/task/lookups.h"
 #include "processors/task/record_clock.h"
 #include "protocol/base/mem.h"
+#include "protocol/base/numbers.h"
 
 enum { EXTRAS_FULL = 1 << 20 };
 
@@ -152,6 +153,16 @@ static enum input_reader_outcome place_unconfirmed(const struct task *task,
     return INPUT_READER_RECORD;
 }
 
+/* Return the order of a record that is read first: see MR_IN_FIRST. It has no time, but a key can
+ * be in several partitions. So the high bits of its n are the time `ts` that it would have. */
+static struct task_order order_of_first(const struct task_order *last, int64_t ts)
+{
+    enum { COUNT_BITS = 20, TIME_BITS = 43 };
+    uint64_t next = last->ts == TASK_NO_TIME ? last->seq + 1 : 0;
+    uint64_t seq = (uint64_t)int64_min(int64_max(ts, 0), INT64_C(1) << TIME_BITS) << COUNT_BITS;
+    return (struct task_order){ TASK_NO_TIME, seq > next ? seq : next };
+}
+
 /* Find the next record of an input and its place in the order. */
 static struct task_next find_next(struct task *task, struct task_input *input)
 {
@@ -171,9 +182,10 @@ static struct task_next find_next(struct task *task, struct task_input *input)
     const struct task_order *last = &input->array_time.order;
     int64_t offset =
         outcome == INPUT_READER_RECORD ? input->reader.head.offset : input->reader.position;
-    if (offset < input->first_end) /* see MR_IN_FIRST */
-        ts = TASK_NO_TIME;
-    return (struct task_next){ .order = { ts, ts == last->ts ? last->seq + 1 : 0 },
+    struct task_order order = { ts, ts == last->ts ? last->seq + 1 : 0 };
+    if (offset < input->first_end)
+        order = order_of_first(last, input->internal ? 0 : ts);
+    return (struct task_next){ .order = order,
         .slot = (uint32_t)(input - task->inputs),
         .table = input->table,
         .outcome = outcome };

@@ -141,9 +141,12 @@ def test_a_key_of_a_table_in_several_partitions_has_one_row():
         harness.millrace("produce", "u", "-J", "-q", broker=broker, input="\n".join(map(json.dumps, lines)))
         sql(broker, "INSERT INTO s VALUES " + ", ".join(f"('k{n}')" for n in range(150)))
         sql(broker, "CREATE TABLE copy WITH (partitions = 1) AS SELECT id, v FROM u")
+        sql(broker, "CREATE STREAM found AS " + joined)
         settle(broker, "copy")
+        settle(broker, "found")
         rows = sql(broker, "SELECT * FROM copy")
         assert dict(rows)["k1"] == -1 and "k2" not in dict(rows)
+        assert sql(broker, "SELECT * FROM found") == rows
         assert sql(broker, "SELECT * FROM u") == sql(broker, joined) == rows
         assert sql(broker, "SELECT COUNT(*) FROM u") == [[len(rows)]]
         assert sql(broker, "SELECT v FROM u WHERE id IN ('k1', 'k2')") == [[-1]]
