@@ -4,6 +4,7 @@
 #include "broker/sql/job.h"
 #include "broker/sql/operation.h"
 #include "processors/sql/catalog/declaration.h"
+#include "processors/sql/language/dialect.h"
 #include "processors/sql/session/replace.h"
 #include "protocol/base/mem.h"
 
@@ -39,8 +40,28 @@ static void query_stored(struct operation *operation)
     operation_start_query(operation, operation_finish);
 }
 
+/* Fill in the partitions of the query's hint, if it asks for them: those of the query that is
+ * replaced, or else those of the topic. */
+static void fill_in_partitions(struct operation *operation)
+{
+    struct bytes text = bytes_text(operation->entry.query);
+    const struct topic *topic =
+        storage_topic(operation->service->broker->storage, bytes_text(operation->topic));
+    if (!topic || sql_partitions_hint(text) != 0)
+        return;
+    int32_t kept = operation->old_query ? sql_partitions_hint(bytes_text(operation->old_query)) : 0;
+    struct out hinted = { 0 };
+    sql_partitions_hint_write(&hinted, sql_tasks_hint_take(&text),
+        kept > 0 && kept < topic->log_count ? kept : topic->log_count);
+    out_bytes(&hinted, text.data, text.len);
+    mem_free(operation->entry.query);
+    operation->entry.query = mem_strndup((const char *)hinted.data, hinted.len);
+    out_done(&hinted);
+}
+
 static void topic_ready(struct operation *operation)
 {
+    fill_in_partitions(operation);
     operation_store_entry(operation, query_stored);
 }
 

@@ -29,6 +29,7 @@ char *sql_in_dialect_7(struct bytes script)
 }
 
 #define TASKS_BEGIN "/*+ tasks "
+#define PARTITIONS  " partitions "
 #define TASKS_END   " */ "
 
 void sql_tasks_hint_write(struct out *out, int32_t tasks)
@@ -36,18 +37,39 @@ void sql_tasks_hint_write(struct out *out, int32_t tasks)
     out_printf(out, TASKS_BEGIN "%d" TASKS_END, (int)tasks);
 }
 
+void sql_partitions_hint_write(struct out *out, int32_t tasks, int32_t partitions)
+{
+    out_printf(out, TASKS_BEGIN "%d" PARTITIONS "%d" TASKS_END, (int)tasks, (int)partitions);
+}
+
+/* Remove `label` and a number from the start of a text. Returns the number; -1 without the label. */
+static int32_t take_number(struct bytes *text, const char *label)
+{
+    size_t at = strlen(label);
+    int32_t number = 0;
+    if (!bytes_begin_with(*text, bytes_text(label)))
+        return -1;
+    for (; at < text->len && text->data[at] >= '0' && text->data[at] <= '9' && number < 100000;
+         at++)
+        number = 10 * number + text->data[at] - '0';
+    *text = bytes_of(text->data + at, text->len - at);
+    return number;
+}
+
 int32_t sql_tasks_hint_take(struct bytes *statement)
 {
     struct bytes text = text_trim(*statement);
-    size_t at = strlen(TASKS_BEGIN);
-    int32_t tasks = 0;
-    if (!bytes_begin_with(text, bytes_text(TASKS_BEGIN)))
+    int32_t tasks = take_number(&text, TASKS_BEGIN);
+    (void)take_number(&text, PARTITIONS);
+    if (tasks < 0 || !bytes_begin_with(text, bytes_text(TASKS_END)))
         return 0;
-    for (; at < text.len && text.data[at] >= '0' && text.data[at] <= '9' && tasks < 100000; at++)
-        tasks = 10 * tasks + text.data[at] - '0';
-    if (!bytes_begin_with(bytes_of(text.data + at, text.len - at), bytes_text(TASKS_END)))
-        return 0;
-    const uint8_t *rest = text.data + at + strlen(TASKS_END);
+    const uint8_t *rest = text.data + strlen(TASKS_END);
     *statement = bytes_of(rest, (size_t)(bytes_end(*statement) - rest));
     return tasks;
+}
+
+int32_t sql_partitions_hint(struct bytes statement)
+{
+    struct bytes text = text_trim(statement);
+    return take_number(&text, TASKS_BEGIN) < 0 ? -1 : take_number(&text, PARTITIONS);
 }

@@ -30,6 +30,12 @@ int32_t sql_script_tasks(const struct sql_script *script, size_t index)
     return tasks ? tasks : 1;
 }
 
+int32_t sql_script_partitions(const struct sql_script *script, size_t index)
+{
+    uint32_t at = script->places[index];
+    return sql_partitions_hint(bytes_of(script->text.data + at, script->text.len - at));
+}
+
 static const struct sql_relation *find(void *context, struct bytes schema, struct bytes name)
 {
     struct sql_script *script = context;

@@ -36,6 +36,8 @@ void sql_script_done(struct sql_script *script);
 const struct sql_relation *sql_script_find(const struct sql_script *script, struct bytes name);
 /* Return how many tasks a query has at most: the number in its hint or its property, or 1. */
 int32_t sql_script_tasks(const struct sql_script *script, size_t index);
+/* Return the partitions of the result in the hint of a query; -1 if it has none. */
+int32_t sql_script_partitions(const struct sql_script *script, size_t index);
 
 /* Return the name resolver for the script's relations and the system.* lists. */
 struct sql_names sql_script_names(struct sql_script *script);

@@ -15,6 +15,7 @@
 #include "processors/sql/rows/written.h"
 #include "processors/task/skipped.h"
 #include "protocol/base/mem.h"
+#include "protocol/base/murmur2.h"
 #include "protocol/formats/json/json.h"
 
 /* ---- instances ------------------------------------------------------------------------------- */
@@ -278,6 +279,10 @@ void live_emit(struct live_task *task, const struct out *key, const struct out *
     if (value && task->stamp)
         out.ts = task->stamp_ms;
     out.flags = out.ts == INT64_MIN ? 0 : MR_OUT_TS;
+    if (key && task->query->partitions > 0) {
+        out.flags |= MR_OUT_PARTITION;
+        out.partition = murmur2_partition(bytes_of(out.key.p, out.key.n), task->query->partitions);
+    }
     (void)task->task->h->emit(task->task, &out); /* the engine remembers a failure */
 }
 

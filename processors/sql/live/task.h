@@ -84,6 +84,7 @@ struct live_query {
     const struct sql_relation *output; /* what the query writes; NULL: a topic, as JSON */
     struct bytes shape;                /* see shape.h */
     int32_t tasks;                     /* that read its inputs: see parallel/tasks.h */
+    int32_t partitions; /* if above 0, the keys of the result go to this many partitions only */
     bool sends; /* this is the query's reader: it has no stores, and sends the rows of groups */
 };
 

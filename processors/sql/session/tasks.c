@@ -10,6 +10,7 @@ struct choice {
     const struct sql_source *source;
     int32_t kept; /* the tasks of the query that is replaced; 0: choose them */
     struct sql_tasks tasks;
+    bool windows;
 };
 
 static int32_t count_partitions(void *context, struct bytes topic)
@@ -27,6 +28,7 @@ static void choose(void *context, const struct sql_declared *declared)
 {
     struct choice *choice = context;
     const struct sql_site site = { choice, count_partitions };
+    choice->windows = declared->query->plan.window != NULL;
     choice->tasks = choice->kept ? sql_tasks_of(declared->query, choice->kept)
                                  : sql_tasks_choose(declared->query, &site);
 }
@@ -57,15 +59,22 @@ struct sql_tasks sql_plan_tasks(const struct sql_catalog *catalog, const struct 
     const struct sql_statement *statement, char **text)
 {
     struct choice choice = { source, kept_tasks(catalog, statement, *text),
-        { 1, 0, "its output can't be declared" } };
+        { 1, 0, "its output can't be declared" }, false };
     struct out script = { 0 }, hinted = { 0 };
     struct sql_error ignored = { 0 };
     bool valid =
         sql_catalog_check(catalog, statement, bytes_text(*text), copy_script, &script, &ignored) &&
         sql_module_each(bytes_of(script.data, script.len), choose, &choice, &ignored) == 0;
-    if (valid && (choice.tasks.reading > 1 || sql_tasks_property(statement) > 1) &&
+    /* The versions of a window's row have one timestamp, so they must stay in one partition. */
+    bool keeps_partitions =
+        choice.windows && statement->kind == STATEMENT_CREATE_AS && statement->table;
+    if (valid &&
+        (keeps_partitions || choice.tasks.reading > 1 || sql_tasks_property(statement) > 1) &&
         !sql_is_dialect_7(bytes_text(*text))) {
-        sql_tasks_hint_write(&hinted, choice.tasks.reading);
+        if (keeps_partitions)
+            sql_partitions_hint_write(&hinted, choice.tasks.reading, 0);
+        else
+            sql_tasks_hint_write(&hinted, choice.tasks.reading);
         out_text(&hinted, *text);
         mem_free(*text);
         *text = mem_strndup((const char *)hinted.data, hinted.len);

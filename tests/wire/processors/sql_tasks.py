@@ -153,6 +153,34 @@ def test_a_key_of_a_table_in_several_partitions_has_one_row():
         assert sql(broker, "SELECT v FROM u WHERE id IN ('k1', 'k2') AND _partition = 0") == []
 
 
+def test_the_rows_of_windows_stay_in_their_partitions():
+    def send(records):
+        lines = [{"timestamp": START_MS, "value": {"k": f"k{n}"}} for n in range(20)]
+        harness.millrace("produce", "s", "-J", "-q", broker=broker, input="\n".join(map(json.dumps, lines)))
+        for name in names:
+            settle(broker, name, records)
+            assert sql(broker, f"SELECT COUNT(*), SUM(n) FROM {name}") == [[20, records]]
+            assert sql(broker, f"SELECT DISTINCT _partition FROM {name}") == [[0], [1]]
+
+    names = {"one": 1, "many": 2}
+    create = ("CREATE OR REPLACE TABLE {} WITH (tasks = {}, partitions = 2) AS SELECT window_start, k, COUNT(*) AS n"
+              " FROM TUMBLE(TABLE s, DESCRIPTOR(_ts), INTERVAL '1' HOUR) {} GROUP BY window_start, k")
+    with harness.Broker() as broker:
+        sql(broker, "CREATE STREAM s (k VARCHAR) WITH (partitions = 2, retention = '100000 days')")
+        for name, tasks in names.items():
+            sql(broker, create.format(name, tasks, ""))
+        send(20)
+        for name in names:
+            harness.millrace("topics", "alter", name, "-p", "5", broker=broker)
+        send(40)
+        for name, tasks in names.items():
+            sql(broker, create.format(name, tasks, "WHERE k <> ''"))
+        send(60)
+        broker.restart()
+        send(80)
+        assert all(text.startswith("CREATE") for text, in sql(broker, "SELECT query FROM system.queries"))
+
+
 def test_odd_records_and_queries_over_the_results():
     queries = {
         "groups": "TABLE {0} {1} AS SELECT k, COUNT(*) AS n, LAST(v) AS v FROM s GROUP BY k HAVING COUNT(*) <> 2",

@@ -83,6 +83,12 @@ const mr_processor *live_divide(struct sql_script *script, size_t index, mr_proc
     struct live_query *query = processor->data;
     struct sql_tasks tasks = sql_tasks_of(query, sql_script_tasks(script, index));
     query->tasks = tasks.reading;
+    query->partitions = sql_script_partitions(script, index);
+    if (query->partitions > 0) {
+        mr_out_decl output = *processor->outputs[0];
+        output.partitions = query->partitions;
+        set_output(arena, processor, output);
+    }
     if (tasks.reading > 1 && !tasks.grouping) {
         mr_out_decl output = *processor->outputs[0];
         output.partitions = output.partitions ? output.partitions : tasks.reading;
