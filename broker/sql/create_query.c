@@ -94,6 +94,29 @@ static void keep_processor_and_topic(struct operation *operation, const struct s
     declaration_rename(&entry->declaration, bytes_text(entry->name), topic);
 }
 
+static bool has_records(const struct topic *topic)
+{
+    for (int32_t i = 0; topic && i < topic->log_count; i++) {
+        if (topic->logs[i]->end_offset > topic->logs[i]->start_offset)
+            return true;
+    }
+    return false;
+}
+
+/* Return what the response says about the records that the topic of the result has already. */
+static const char *old_records_note(
+    const struct operation *operation, const struct sql_statement *statement)
+{
+    if (operation->old_query && *operation->old_query)
+        return statement->table ? " Existing rows keep their old values until they change." : "";
+    if (statement->kind != STATEMENT_CREATE_AS ||
+        !has_records(
+            storage_topic(operation->service->broker->storage, bytes_text(operation->topic))))
+        return "";
+    return " Its topic already has records, which stay in the result. To begin without them, DROP "
+           "it with DELETE TOPIC and create it again.";
+}
+
 void sql_create_query(struct sql_service *service, struct sql_call *call)
 {
     const struct sql_statement *statement = call->execution->statement;
@@ -119,9 +142,6 @@ void sql_create_query(struct sql_service *service, struct sql_call *call)
         sql_entry_done(&old);
     }
     (void)snprintf(operation->message, sizeof(operation->message), "Query %s is running.%s",
-        operation->entry.name,
-        statement->table && operation->old_query && *operation->old_query
-            ? " Existing rows keep their old values until they change."
-            : "");
+        operation->entry.name, old_records_note(operation, statement));
     start(operation, statement);
 }

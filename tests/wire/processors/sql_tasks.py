@@ -181,6 +181,16 @@ def test_the_rows_of_windows_stay_in_their_partitions():
         assert all(text.startswith("CREATE") for text, in sql(broker, "SELECT query FROM system.queries"))
 
 
+def test_a_new_query_says_that_its_topic_has_records():
+    with harness.Broker() as broker:
+        begin(broker)
+        for drop, stay in ("IF EXISTS g", False), ("g", True), ("g DELETE TOPIC", False):
+            sql(broker, "DROP TABLE " + drop)
+            status, answer = ask(broker, "CREATE TABLE g AS " + GROUPS.format(""))
+            assert status == 200 and ("already has records" in str(answer)) == stay, (drop, answer)
+            settle(broker, "g", 1000)
+
+
 def test_odd_records_and_queries_over_the_results():
     queries = {
         "groups": "TABLE {0} {1} AS SELECT k, COUNT(*) AS n, LAST(v) AS v FROM s GROUP BY k HAVING COUNT(*) <> 2",
