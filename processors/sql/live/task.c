@@ -360,8 +360,11 @@ static int set_time(struct live_task *task, size_t part)
     int64_t scaled = time.i;
     if (windowed && time.tag != VALUE_NULL && zone_covers(time.i))
         scaled = sql_window_scale(&windowed->window, time.i);
-    if (time.tag == VALUE_NULL || scaled < 0)
-        return live_misfit(task, "the time of the record is missing, or before 1970");
+    if (time.tag == VALUE_NULL || scaled < 0) {
+        if (windowed || task->query->stream_part || task->query->plan.sink == SINK_ROWS)
+            return live_misfit(task, "the time of the record is missing, or before 1970");
+        time.i = scaled = task->newest; /* groups and first rows need no time of their own */
+    }
     task->time = time.i;
     bool again = part > 0 && task->query->parts[part].input == task->query->parts[0].input;
     if (!again)

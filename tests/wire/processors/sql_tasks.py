@@ -191,6 +191,22 @@ def test_a_new_query_says_that_its_topic_has_records():
             settle(broker, "g", 1000)
 
 
+def test_rows_without_a_time_count_without_windows():
+    queries = ["SELECT k, COUNT(*) AS n, SUM(v) AS v FROM s GROUP BY k",
+               "SELECT k, v, r FROM (SELECT k, v, ROW_NUMBER() OVER (PARTITION BY k ORDER BY v) AS r FROM s) WHERE r <= 9"]
+    lines = [{"partition": n % 2, "value": {"k": "a", "v": n, "at": at}}
+             for n, at in enumerate([None, START_MS, START_MS, None, "1969-07-20T20:17:00Z", START_MS])]
+    with harness.Broker() as broker:
+        sql(broker, "CREATE STREAM s (k VARCHAR, v BIGINT, at TIMESTAMP, WATERMARK FOR at AS at) WITH (partitions = 2)")
+        harness.millrace("produce", "s", "-J", "-q", broker=broker, input="\n".join(map(json.dumps, lines)))
+        for number, query in enumerate(queries):
+            for tasks in 1, 2:
+                name = f"q{number}_{tasks}"
+                sql(broker, f"CREATE TABLE {name} WITH (tasks = {tasks}) AS {query}")
+                settle(broker, name, len(lines))
+                assert sql(broker, f"SELECT * FROM {name}") == sql(broker, query), name
+
+
 def test_odd_records_and_queries_over_the_results():
     queries = {
         "groups": "TABLE {0} {1} AS SELECT k, COUNT(*) AS n, LAST(v) AS v FROM s GROUP BY k HAVING COUNT(*) <> 2",
