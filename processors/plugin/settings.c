@@ -14,7 +14,6 @@
 
 #include "processors/plugin/idle_settings.h"
 #include "processors/plugin/module.h"
-#include "processors/state/partition_clock.h"
 #include "protocol/base/mem.h"
 #include "protocol/text/nearest.h"
 #include "protocol/text/quantity.h"
@@ -509,7 +508,7 @@ static void settings_set_defaults(struct task_settings *settings, const mr_proce
         .value_count = settings_list_count((const void *const *)processor->conf),
         .idle_ms = 5000,
         .timer_grace_ms = processor->timer_grace_ms,
-        .time_jump_max_ms = PARTITION_JUMP_MAX_DEFAULT_MS,
+        .time_jump_max_ms = 3600000,
         .max_record_ms = 1000,
         .record_timeout_ms = 10000,
         .state_bytes_max = 256 << 20,

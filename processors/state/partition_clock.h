@@ -22,8 +22,6 @@
 #define TASK_NO_TIME  INT64_MIN
 #define TASK_TIME_MAX (INT64_C(1) << 60) /* the latest valid time */
 
-enum { PARTITION_JUMP_MAX_DEFAULT_MS = 3600000 };
-
 struct partition_clock {
     int64_t time;        /* TASK_NO_TIME: not known yet */
     int64_t unconfirmed; /* timestamp of the last record, if it is unconfirmed; or TASK_NO_TIME */

@@ -5,7 +5,10 @@
 
 #include "protocol/base/mem.h"
 
-enum { FIRST_CAPACITY = 1024 };
+enum {
+    FIRST_CAPACITY = 1024,
+    JUMP_MAX_MS = 3600000, /* the default of the setting time.jump.max */
+};
 
 /* ---- the hash table -------------------------------------------------------------------------- */
 
@@ -77,7 +80,7 @@ static void add_in_order(struct sql_newest *newest, struct newest_slot record, i
 {
     struct partition_clock *clock = &newest->clock;
     int64_t before = clock->unconfirmed;
-    (void)partition_clock_add(clock, timestamp, PARTITION_JUMP_MAX_DEFAULT_MS);
+    (void)partition_clock_add(clock, timestamp, JUMP_MAX_MS);
     if (newest->unconfirmed.hash)
         place(newest, newest->unconfirmed, before < clock->time ? before : clock->time);
     newest->unconfirmed.hash = 0;
@@ -91,7 +94,7 @@ void sql_newest_finish(struct sql_newest *newest)
 {
     if (newest->unconfirmed.hash)
         place(newest, newest->unconfirmed,
-            partition_clock_newest(newest->clock, newest->now_ms + PARTITION_JUMP_MAX_DEFAULT_MS));
+            partition_clock_newest(newest->clock, newest->now_ms + JUMP_MAX_MS));
     newest->unconfirmed.hash = 0;
 }
 

@@ -42,7 +42,7 @@ void sql_partitions_hint_write(struct out *out, int32_t tasks, int32_t partition
     out_printf(out, TASKS_BEGIN "%d" PARTITIONS "%d" TASKS_END, (int)tasks, (int)partitions);
 }
 
-/* Remove `label` and a number from the start of a text. Returns the number; -1 without the label. */
+/* Remove `label` and a number from the start of a text. Returns the number, or else -1. */
 static int32_t take_number(struct bytes *text, const char *label)
 {
     size_t at = strlen(label);

@@ -129,8 +129,10 @@ def test_rows_keep_their_order_when_the_topics_get_partitions():
 
 def test_a_key_of_a_table_in_several_partitions_has_one_row():
     chance = random.Random(1)
-    lines = [{"partition": chance.randrange(3), "key": f"k{chance.randrange(150)}", "value": {"v": n} if n % 5 else None,
-              "timestamp": START_MS + n // 40 * 1000 - chance.choice([0, 0, 1500]) + n // 300 * 10**7 + 10**9 * (n == 99)}
+    lines = [{"partition": chance.randrange(3), "key": f"k{chance.randrange(150)}",
+              "value": {"v": n} if n % 5 else None,
+              "timestamp": START_MS + n // 40 * 1000 - chance.choice([0, 0, 1500])
+              + n // 300 * 10**7 + 10**9 * (n == 99)}
              for n in range(600)]
     lines += [{"partition": 3, "key": key, "value": value, "timestamp": START_MS + 10**8}
               for key, value in (("k1", {"v": -1}), ("k2", None))]
@@ -193,7 +195,8 @@ def test_a_new_query_says_that_its_topic_has_records():
 
 def test_rows_without_a_time_count_without_windows():
     queries = ["SELECT k, COUNT(*) AS n, SUM(v) AS v FROM s GROUP BY k",
-               "SELECT k, v, r FROM (SELECT k, v, ROW_NUMBER() OVER (PARTITION BY k ORDER BY v) AS r FROM s) WHERE r <= 9"]
+               "SELECT k, v, r FROM (SELECT k, v, ROW_NUMBER() OVER (PARTITION BY k ORDER BY v) AS r FROM s)"
+               " WHERE r <= 9"]
     lines = [{"partition": n % 2, "value": {"k": "a", "v": n, "at": at}}
              for n, at in enumerate([None, START_MS, START_MS, None, "1969-07-20T20:17:00Z", START_MS])]
     with harness.Broker() as broker:
