@@ -68,6 +68,7 @@ static void place(struct sql_newest *newest, struct newest_slot record, int64_t 
     struct newest_order *order = &newest->order;
     *order = (struct newest_order){ time, time == order->time ? order->count + 1 : 0 };
     size_t at = take_slot(newest, record.hash);
+    CHECK(newest->orders);
     struct newest_order other = newest->orders[at];
     if (has_earlier_partition(newest, at) &&
         (other.time != time ? other.time > time : other.count > order->count))
