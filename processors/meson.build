@@ -14,6 +14,7 @@ processors_sources = isolation_sources + files(
   'driver/run.c',
   'driver/topics.c',
   'engine/change.c',
+  'engine/deleted_input.c',
   'engine/instance.c',
   'engine/listing.c',
   'engine/positions.c',

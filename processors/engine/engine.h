@@ -11,6 +11,7 @@
 #ifndef PROCESSORS_ENGINE_ENGINE_H
 #define PROCESSORS_ENGINE_ENGINE_H
 
+#include "processors/engine/deleted_input.h"
 #include "processors/engine/processors.h"
 #include "processors/engine/runs.h"
 #include "processors/isolation/worker_process.h"
@@ -130,6 +131,7 @@ struct processor {
     bool old_text;   /* its file is a script of format 7: see plugin_read_upgraded */
     char reason[PROCESSORS_ERROR_SIZE];
     struct warnings warnings; /* set by processor_warn; each task has its own, too */
+    struct deleted_input deleted_input;
 
     struct work_job open_job;
     int open_status;

@@ -89,6 +89,7 @@ void processor_free(struct processor *processor)
         free_setting(&processor->config[i]);
     mem_free(processor->config);
     warnings_done(&processor->warnings);
+    mem_free(processor->deleted_input.partitions);
     list_remove(&processor->link);
     mem_free(processor->name);
     mem_free(processor->instance);

@@ -173,11 +173,13 @@ static int read_offsets(struct attempt *attempt, rd_kafka_topic_partition_list_t
     return offsets->cnt ? -ECANCELED : 0;
 }
 
-/* Set the position of an input. A position outside the partition is moved to its start or end. */
-static void set_position(struct attempt *attempt, size_t index, int64_t position)
+/* Set the position of an input. A position outside the partition is moved to its start or end.
+ * Returns how many offsets are skipped because they were deleted. */
+static int64_t set_position(struct attempt *attempt, size_t index, int64_t position)
 {
     struct feed *feed = &attempt->own.feeds[index];
-    if (position < feed->next_offset)
+    int64_t deleted = position < feed->next_offset ? feed->next_offset - position : 0;
+    if (deleted)
         job_log(LOG_WARNING, "%s: %s-%d was deleted up to offset %lld, but processed up to %lld",
             attempt->processor->name, feed->topic, feed->partition, (long long)feed->next_offset,
             (long long)position);
@@ -188,6 +190,7 @@ static void set_position(struct attempt *attempt, size_t index, int64_t position
     position = position > feed->next_offset ? position : feed->next_offset;
     feed->next_offset = position < feed->end_offset ? position : feed->end_offset;
     task_seek(attempt->own.loop.task, index, feed->next_offset);
+    return deleted;
 }
 
 /* Set the positions of all inputs. If a tool has set an offset for the group, that offset replaces
@@ -195,6 +198,7 @@ static void set_position(struct attempt *attempt, size_t index, int64_t position
 static int set_positions(struct attempt *attempt, bool is_saved, bool *ret_moved)
 {
     rd_kafka_topic_partition_list_t *offsets = rd_kafka_topic_partition_list_new(0);
+    int64_t deleted = 0;
     int r = read_offsets(attempt, offsets);
     for (size_t i = 0; r == 0 && i < attempt->own.loop.request->input_count; i++) {
         const struct feed *feed = &attempt->own.feeds[i];
@@ -209,10 +213,15 @@ static int set_positions(struct attempt *attempt, bool is_saved, bool *ret_moved
         if (moved)
             job_log(LOG_INFO, "%s: the offset of %s-%d was set to %lld", attempt->processor->name,
                 feed->topic, feed->partition, (long long)offset->offset);
-        set_position(attempt, i,
+        deleted += set_position(attempt, i,
             moved ? offset->offset : attempt->own.loop.result->progress.inputs[i].position);
         *ret_moved |= moved;
     }
+    if (deleted)
+        task_loop_warn(&attempt->own.loop, "deleted_input",
+            "its results lack %lld offsets of its input, which were deleted before they were "
+            "processed",
+            (long long)deleted);
     rd_kafka_topic_partition_list_destroy(offsets);
     return r;
 }

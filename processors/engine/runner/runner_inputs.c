@@ -143,11 +143,7 @@ static void runner_skip_deleted(struct runner *runner, size_t index, int64_t pos
     int64_t *skip_to = &runner->loop.request->inputs[index].skip_to;
     if (log->start_offset <= position || log->start_offset <= *skip_to)
         return;
-    platform_log(runner->owner->platform, LOG_WARNING,
-        "processor '%s': %lld records of %s-%d, from offset %lld on, were deleted before they "
-        "were processed",
-        runner->processor->name, (long long)(log->start_offset - position), log->topic->name,
-        log->partition, (long long)position);
+    deleted_input_add(runner->processor, log, position);
     *skip_to = log->start_offset;
 }
 

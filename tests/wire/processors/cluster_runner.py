@@ -146,6 +146,17 @@ def test_copies_share_the_tasks_and_hand_them_over_with_their_state():
     assert len(offsets) == 8 and all(row["lag"] == 0 for row in offsets), offsets
 
 
+def test_input_that_was_deleted_unread_is_a_warning():
+    job = counting(1)
+    job.produce("a", keys(2))
+    with Copy(job):
+        job.results(2)
+    job.produce("a", keys(7))
+    job.client("topics", "trim", job.topic("a"), "--before", "latest")
+    with Copy(job) as copy:
+        copy.wait_for("its results lack 7 offsets")
+
+
 def test_a_script_of_sql_keeps_its_state_over_a_restart():
     script = pathlib.Path(DIRECTORY.name) / "sums.sql"
     job = Job(script, {"in": 2})

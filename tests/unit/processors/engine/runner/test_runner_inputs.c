@@ -200,8 +200,19 @@ static void produce_letters(struct engine *engine)
     engine_produce(engine, "in", 0, records, 5);
 }
 
+static bool note_warning(void *warns, const struct processors_info *info)
+{
+    *(bool *)warns = info->warning_count == 1 &&
+                     strcmp(info->warnings[0].kind, "deleted_input") == 0 &&
+                     strstr(info->warning, "lack 3 offsets");
+    return true;
+}
+
 static void expect_only_last(struct engine *engine)
 {
+    bool warns = false;
+    processors_each(engine->processors, note_warning, &warns);
+    cr_assert(warns);
     char *text = engine_text(engine, "out");
     cr_assert_str_eq(text, "0 0 1 first=\n0 1 4 d=\n0 2 5 e=\n");
     mem_free(text);
