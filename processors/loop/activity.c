@@ -273,8 +273,11 @@ void activity_update_bounded(struct task_loop *loop)
 int64_t activity_wall_timer(struct task_loop *loop, int64_t now_ns, int64_t wall_ms)
 {
     int64_t due = loop->result->next_wall_ms;
-    loop->step_needed |= due <= wall_ms;
-    return due != INT64_MAX && due > wall_ms ? wall_wait_until(now_ns, due - wall_ms) : INT64_MAX;
+    int64_t measure_ns = loop->measure_ms ? loop->measure_ns : INT64_MAX;
+    loop->step_needed |= due <= wall_ms || measure_ns <= now_ns;
+    int64_t timer_ns =
+        due != INT64_MAX && due > wall_ms ? wall_wait_until(now_ns, due - wall_ms) : INT64_MAX;
+    return measure_ns > now_ns ? int64_min(timer_ns, measure_ns) : timer_ns;
 }
 
 /* ---- watermark messages ---------------------------------------------------------------------- */

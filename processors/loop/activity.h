@@ -17,7 +17,8 @@ int64_t activity_update(struct task_loop *loop, int64_t now_ns, int64_t wall_ms)
 /* Like activity_update, for a bounded run. In such a run, a writer of an internal topic is idle
  * only when it has finished, and an idle writer never holds the time back. */
 void activity_update_bounded(struct task_loop *loop);
-/* Set step_needed if a wall-clock timer of the plugin is due. Returns when to check again. */
+/* Set step_needed if a wall-clock timer of the plugin is due, or a measurement of the state on
+ * disk. Returns when to check again. */
 int64_t activity_wall_timer(struct task_loop *loop, int64_t now_ns, int64_t wall_ms);
 
 /* Return when the current silence began or the next begins; INT64_MAX while records are pending. */

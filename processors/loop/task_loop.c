@@ -16,6 +16,8 @@ enum {
     STATE_WARNING_BEGIN = 80,
     STATE_WARNING_END = 70,
     LONG_RECORD_MS = 60000, /* a record that is continued for so long causes a warning */
+    MEASURE_MS = 1000,      /* see task_loop.measure_ms, which doubles while the task is idle */
+    MEASURE_MAX_MS = 60000,
 };
 
 void task_loop_init(struct task_loop *loop, const struct task_settings *settings, int32_t index,
@@ -227,10 +229,24 @@ static void count_parts(struct task_loop *loop, int64_t now_ns)
         (unsigned long long)parts->steps);
 }
 
+static void plan_measurement(struct task_loop *loop, int64_t now_ns)
+{
+    if (!loop->usage.disk)
+        loop->measure_ms = 0;
+    else if (loop->result->status == TASK_SEALED || !loop->measure_ms)
+        loop->measure_ms = MEASURE_MS;
+    else if (now_ns >= loop->measure_ns)
+        loop->measure_ms = int64_min(2 * loop->measure_ms, MEASURE_MAX_MS);
+    else
+        return;
+    loop->measure_ns = clock_after_ms(now_ns, loop->measure_ms);
+}
+
 enum task_status task_loop_end_step(struct task_loop *loop, int64_t now_ns)
 {
     const struct task_result *result = loop->result;
     count_parts(loop, now_ns);
+    plan_measurement(loop, now_ns);
     loop->step_needed |= result->more || result->status == TASK_RETRY;
     if (result->status != TASK_RETRY) {
         loop->retry_ms = 0;

@@ -54,10 +54,13 @@ struct task_loop {
     struct task_logger logger;
     struct warnings warnings; /* set by task_loop_warn; they end with the task */
     struct state_usage usage; /* after the last job */
-    uint64_t retries;         /* how many steps in a row have ended with MR_RETRY */
-    struct task_loop_parts {  /* the record that is being continued (MR_AGAIN) */
-        uint64_t steps;       /* 0: there is none */
-        uint64_t records;     /* how many were processed before it */
+    /* Compaction shrinks the state on disk while the task is idle. So a step that only measures it
+     * is due at measure_ns. measure_ms is the delay before that step; 0: none is due. */
+    int64_t measure_ns, measure_ms;
+    uint64_t retries;        /* how many steps in a row have ended with MR_RETRY */
+    struct task_loop_parts { /* the record that is being continued (MR_AGAIN) */
+        uint64_t steps;      /* 0: there is none */
+        uint64_t records;    /* how many were processed before it */
         int64_t since_ns;
     } parts;
     /* Something has changed since the last step began. The owner can set this, too. */

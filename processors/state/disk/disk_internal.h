@@ -27,10 +27,9 @@ struct disk_state {
     size_t map_count;
     struct list cursors;
     struct write_buffer writes;
-    struct out ranges; /* to delete: pairs of sized keys */
-    struct out key;    /* the key that is being read */
-    struct out label;  /* data NULL: none */
-    uint64_t size;
+    struct out ranges;               /* to delete: pairs of sized keys */
+    struct out key;                  /* the key that is being read */
+    struct out label;                /* data NULL: none */
     void (*progress)(void *context); /* see disk_state_watch; or NULL */
     void *context;
     int error;

@@ -62,12 +62,6 @@ bool disk_state_check(struct disk_state *state, char *message)
 
 /* ---- opening and closing --------------------------------------------------------------------- */
 
-static void measure(struct disk_state *state)
-{
-    (void)state->library.rocksdb_property_int(
-        state->db, "rocksdb.live-sst-files-size", &state->size);
-}
-
 static void open_database(struct disk_state *state, size_t memory, enum disk_reads reads)
 {
     const struct rocksdb_library *library = &state->library;
@@ -85,7 +79,6 @@ static void open_database(struct disk_state *state, size_t memory, enum disk_rea
     if (!disk_state_check(state, message))
         return;
     (void)disk_state_read(state, DISK_PREFIX_OWN, bytes_of("", 0), &state->label);
-    measure(state);
 }
 
 static int open_directory(struct disk_state *state)
@@ -252,12 +245,10 @@ int disk_state_commit(struct disk_state *state, struct bytes label)
     bool written = !state->error && !disk_files_remove(path) && write_table_file(state, path);
     write_buffer_done(&state->writes);
     state->ranges.len = 0;
-    if (written) {
+    if (written)
         ingest(state, path);
-        measure(state);
-    } else {
+    else
         disk_state_fail(state, -EIO, "a file can't be deleted");
-    }
     if (state->error == -ENOSPC)
         (void)!disk_files_remove(path);
     mem_free(path);
@@ -283,5 +274,8 @@ const char *disk_state_error_text(const struct disk_state *state)
 
 uint64_t disk_state_size(const struct disk_state *state)
 {
-    return state->size;
+    uint64_t size = 0;
+    if (state->db)
+        (void)state->library.rocksdb_property_int(state->db, "rocksdb.live-sst-files-size", &size);
+    return size;
 }

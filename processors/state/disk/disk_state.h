@@ -40,7 +40,8 @@ struct bytes disk_state_label(const struct disk_state *state);
 int disk_state_error(const struct disk_state *state);
 /* Describe that failure. */
 const char *disk_state_error_text(const struct disk_state *state);
-/* Return the size of the files in bytes, as of the last commit. */
+/* Return the size of the files in bytes. It also changes between commits, because compaction runs
+ * in the background. */
 uint64_t disk_state_size(const struct disk_state *state);
 
 #endif

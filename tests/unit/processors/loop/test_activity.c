@@ -1,5 +1,6 @@
 /* Which partitions hold windows open: those with open transactions, and silent ones if results come
  * as changes. See SILENT PARTITIONS in task.h. sim_time.c has random inputs. */
+#include "processors/loop/activity.h"
 #include "tests/unit/processors/engine/internal_modules.h"
 
 enum { DAY_MS = 24 * 3600 * 1000 };
@@ -222,4 +223,21 @@ TEST(activity, early_results_have_the_newest_time_in_their_window)
         text, "0 0 1000 a=0000000: 1\n0 1 11000 b=0010000: 1\n0 2 9999 a=0000000: 2\n");
     mem_free(text);
     end(engine);
+}
+
+TEST(activity, an_idle_task_with_files_takes_steps_to_measure_them)
+{
+    const struct task_result result = { .status = TASK_IDLE, .next_wall_ms = INT64_MAX };
+    struct task_loop loop = { .result = &result, .usage.disk = 1 };
+    const int64_t second = 1000000000;
+    (void)task_loop_end_step(&loop, 0);
+    cr_assert_eq(activity_wall_timer(&loop, 0, 0), second);
+    cr_assert(!loop.step_needed);
+    (void)activity_wall_timer(&loop, second, 0);
+    cr_assert(loop.step_needed);
+    (void)task_loop_end_step(&loop, second);
+    cr_assert_eq(activity_wall_timer(&loop, second, 0), 3 * second);
+    loop.usage.disk = 0;
+    (void)task_loop_end_step(&loop, 3 * second);
+    cr_assert_eq(activity_wall_timer(&loop, 3 * second, 0), INT64_MAX);
 }

@@ -154,6 +154,23 @@ Test(disk_state, keeps_only_what_was_committed)
     disk_test_end(&test);
 }
 
+Test(disk_state, the_size_follows_a_compaction_without_a_commit)
+{
+    enum { COMMITS = 6, PAUSES_MAX = 6000 }; /* the sixth file starts a compaction */
+    struct disk_test test;
+    uint64_t one = 0;
+    disk_test_begin(&test);
+    for (int i = 0; i < COMMITS; i++) {
+        disk_map_put(disk_state_map(test.state, 0), bytes_text("key"), bytes_text("value"));
+        disk_test_commit(&test);
+        one = one ? one : disk_state_size(test.state);
+    }
+    for (int i = 0; i < PAUSES_MAX && disk_state_size(test.state) >= 2 * one; i++)
+        disk_files_pause();
+    cr_assert_lt(disk_state_size(test.state), 2 * one);
+    disk_test_end(&test);
+}
+
 Test(disk_state, orders_the_longest_keys_and_holds_large_values)
 {
     enum { VALUE_SIZE = 5 << 20 };
