@@ -107,11 +107,12 @@ static bool add_processor(void *context, const struct processors_info *info)
         texts_as_json(info->inputs, info->input_count), "outputs",
         texts_as_json(info->outputs, info->output_count), "position", positions_as_json(info),
         "lag", integer_or_null(info->lag, -1), "error", control_text(info->error));
-    json_t *more = json_pack("{s:i, s:o, s:I, s:I, s:I, s:I, s:I, s:I, s:o, s:o}", "tasks",
+    json_t *more = json_pack("{s:i, s:o, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:o, s:o}", "tasks",
         (int)info->tasks, "watermark", integer_or_null(info->watermark, INT64_MIN), "records",
         (json_int_t)info->records, "emitted", (json_int_t)info->emitted, "late",
-        (json_int_t)info->late, "dropped", (json_int_t)info->dropped, "dead",
-        (json_int_t)info->dead, "units", (json_int_t)info->write_batches, "last_commit_ms",
+        (json_int_t)info->late, "partly_late", (json_int_t)info->partly_late, "dropped",
+        (json_int_t)info->dropped, "dead", (json_int_t)info->dead, "units",
+        (json_int_t)info->write_batches, "last_commit_ms",
         integer_or_null(info->last_commit_ms, -1), "metrics", metrics_as_json(info));
     (void)json_object_update(one, more);
     json_decref(more);
@@ -174,9 +175,10 @@ static bool add_counters_before(void *response, const struct processors_info *in
     const char *name = json_string_value(json_object_get(response, "name"));
     if (name && strcmp(info->instance, name) == 0)
         (void)json_object_set_new(json_object_get(response, "before"), info->name,
-            json_pack("{s:I, s:I, s:I, s:I, s:I}", "records", (json_int_t)info->records, "emitted",
-                (json_int_t)info->emitted, "late", (json_int_t)info->late, "dropped",
-                (json_int_t)info->dropped, "dead", (json_int_t)info->dead));
+            json_pack("{s:I, s:I, s:I, s:I, s:I, s:I}", "records", (json_int_t)info->records,
+                "emitted", (json_int_t)info->emitted, "late", (json_int_t)info->late, "partly_late",
+                (json_int_t)info->partly_late, "dropped", (json_int_t)info->dropped, "dead",
+                (json_int_t)info->dead));
     return true;
 }
 

@@ -9,7 +9,7 @@ struct processor_row {
     char *name;
     const char *state; /* a string literal */
     int64_t lag;       /* -1: unknown */
-    uint64_t records, emitted, late, dropped, dead, deaths, retries;
+    uint64_t records, emitted, late, partly_late, dropped, dead, deaths, retries;
     struct state_usage usage; /* its sizes are -1 if they are unknown */
 };
 
@@ -30,6 +30,7 @@ static bool add_processor(void *context, const struct processors_info *info)
         .records = info->records,
         .emitted = info->emitted,
         .late = info->late,
+        .partly_late = info->partly_late,
         .dropped = info->dropped,
         .dead = info->dead,
         .deaths = info->deaths,
@@ -78,6 +79,7 @@ void metrics_collect_processors(struct collection *collection)
         { METRIC_PROCESSOR_IN, offsetof(struct processor_row, records) },
         { METRIC_PROCESSOR_OUT, offsetof(struct processor_row, emitted) },
         { METRIC_PROCESSOR_LATE, offsetof(struct processor_row, late) },
+        { METRIC_PROCESSOR_PARTLY_LATE, offsetof(struct processor_row, partly_late) },
         { METRIC_PROCESSOR_DROPPED, offsetof(struct processor_row, dropped) },
         { METRIC_PROCESSOR_DEAD, offsetof(struct processor_row, dead) },
         { METRIC_PROCESSOR_RESTARTS, offsetof(struct processor_row, deaths) },

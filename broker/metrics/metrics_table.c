@@ -129,6 +129,8 @@ static const struct metric table[METRIC_COUNT] = {
         "Records that were written to the outputs, by processor." },
     [METRIC_PROCESSOR_LATE] = { "millrace_processor_late_total", METRIC_COUNTER, UNIT_NUMBER,
         "Records that came too late for their window, by processor." },
+    [METRIC_PROCESSOR_PARTLY_LATE] = { "millrace_processor_partly_late_total", METRIC_COUNTER,
+        UNIT_NUMBER, "Records that came too late for some of their windows, by processor." },
     [METRIC_PROCESSOR_DROPPED] = { "millrace_processor_dropped_total", METRIC_COUNTER, UNIT_NUMBER,
         "Records that were dropped, by processor." },
     [METRIC_PROCESSOR_DEAD] = { "millrace_processor_dead_letters_total", METRIC_COUNTER,

@@ -94,8 +94,9 @@ static bool put_query(void *context, const struct processors_info *info)
     out_printf(row->out, info->lag < 0 ? "null" : "%" PRId64, info->lag);
     put_text(row->out, "error", info->error);
     put_query_text(row->out, row->entry);
-    out_printf(row->out, ",\"late\":%" PRIu64 ",\"dropped\":%" PRIu64 ",\"dead\":%" PRIu64,
-        info->late, info->dropped, info->dead);
+    out_printf(
+        row->out, ",\"late\":%" PRIu64 ",\"partly_late\":%" PRIu64, info->late, info->partly_late);
+    out_printf(row->out, ",\"dropped\":%" PRIu64 ",\"dead\":%" PRIu64, info->dropped, info->dead);
     put_text(row->out, "warning", info->warning);
     if (info->usage.limit)
         out_printf(row->out,

@@ -208,6 +208,7 @@ static void add_tasks(
         ret->records += result->progress.counters.records;
         ret->emitted += result->progress.counters.emitted;
         ret->late += result->progress.counters.late;
+        ret->partly_late += result->progress.counters.partly_late;
         ret->dropped += result->progress.counters.dropped;
         ret->dead += result->progress.counters.dead;
         for (size_t j = 0; j < result->metric_count; j++)

@@ -92,7 +92,7 @@ const char *driver_running(const struct driver *driver, uint64_t *ret_tag);
 /* The counters of a processor: the sums of all its tasks. */
 struct driver_summary {
     const char *processor, *dead_topic;
-    uint64_t records, emitted, late, dropped, dead; /* see struct task_counters */
+    uint64_t records, emitted, late, partly_late, dropped, dead; /* see struct task_counters */
     /* The counters of the plugin (`count` in mr_host). The caller frees the array with mem_free. */
     struct driver_metric {
         const char *name;

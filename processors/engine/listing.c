@@ -157,6 +157,7 @@ static void list_counters(struct processors_info *info, const struct task_counte
     info->records += counters->records;
     info->emitted += counters->emitted;
     info->late += counters->late;
+    info->partly_late += counters->partly_late;
     info->ahead += counters->ahead;
     info->dropped += counters->dropped;
     info->dead += counters->dead;

@@ -246,7 +246,7 @@ struct processors_info {
     int64_t watermark; /* lowest watermark of its tasks, in ms since 1970; INT64_MIN: none */
     /* Counted since the processor was first loaded or was rewound. `ahead`: records whose timestamp
      * is so far after the others that it does not count as time. */
-    uint64_t records, emitted, late, ahead, dropped, dead;
+    uint64_t records, emitted, late, partly_late, ahead, dropped, dead;
     uint64_t write_batches; /* commits since its tasks were started */
     int64_t last_commit_ms; /* wall-clock time in ms; -1: no commit yet */
     /* the plugin's counters, summed over all tasks */

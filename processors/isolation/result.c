@@ -218,7 +218,8 @@ static const char *check_progress(const struct task *task, const struct task_che
     if (checkpoint->seq != progress->seq + 1)
         return "a checkpoint with a wrong number";
     if (next->records < last->records || next->emitted < last->emitted || next->late < last->late ||
-        next->dropped < last->dropped || next->dead < last->dead || next->ahead < last->ahead)
+        next->dropped < last->dropped || next->dead < last->dead || next->ahead < last->ahead ||
+        next->partly_late < last->partly_late)
         return "a checkpoint whose counters go back";
     if (!checkpoint->emitting)
         return NULL;

@@ -34,6 +34,7 @@ static void set_current_record(struct task *task, uint32_t next)
     task->record_home = 0;
     task->current_undo_mark = task->undo_log.count;
     task->current_late = task->counters.late;
+    task->current_partly_late = task->counters.partly_late;
     task->current_dropped = task->counters.dropped;
 }
 
@@ -72,6 +73,7 @@ static void undo_current_record(struct task *task)
 {
     undo_log_rollback(&task->undo_log, task->current_undo_mark);
     task->counters.late = task->current_late;
+    task->counters.partly_late = task->current_partly_late;
     task->counters.dropped = task->current_dropped;
 }
 

@@ -76,7 +76,8 @@ struct task_checkpoint_store {
 /* Numbers of records since the processor was first loaded. */
 struct task_counters {
     uint64_t records, emitted, late, dropped, dead;
-    uint64_t ahead; /* records whose timestamp never counted: see partition_clock.h */
+    uint64_t ahead;       /* records whose timestamp never counted: see partition_clock.h */
+    uint64_t partly_late; /* see LATE RECORDS in task.h */
 };
 
 enum { FLUSH_LAST, FLUSH_NEXT };

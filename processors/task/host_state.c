@@ -1,5 +1,6 @@
 /* The functions of mr_host for stores and timers. See host.c. */
 #include "processors/task/host_state.h"
+#include "processors/task/skipped.h"
 
 #include <errno.h>
 #include <string.h>
@@ -266,6 +267,11 @@ void task_host_close(mr_task *handle, mr_iter *iter)
 
 /* ---- windows --------------------------------------------------------------------------------- */
 
+void task_set_add_rows(mr_task *handle, uint64_t rows)
+{
+    host_task(handle)->add_rows = rows;
+}
+
 /* Add the current record to a window store. */
 static int add_to_windows(
     struct task *task, struct task_store *store, struct window_add *add, const char *call)
@@ -276,6 +282,10 @@ static int add_to_windows(
     add->home = home_of(task, add->key);
     add->old = task->callback == CALL_MIGRATE ? task_old_window(task, store) : NULL;
     int r = store->windows->ops->add(store->windows, add);
+    if (store->windows->partly_late) {
+        store->windows->partly_late = false;
+        task->counters.partly_late += record && r != WINDOWS_LATE ? task->add_rows : 0;
+    }
     if (r == WINDOWS_LATE) {
         task->counters.late += record; /* don't count old rows, whose windows may be closed */
         return MR_ELATE;

@@ -75,6 +75,7 @@ struct task *task_create(const struct task_settings *settings, int32_t index)
     task->settings = settings;
     task->processor = settings->processor;
     task->index = index;
+    task->add_rows = 1;
     task->aligns = index != TASK_GLOBAL && settings_aligns_tables(settings);
     task->request.advance_to = task->watermark = TASK_NO_TIME;
     task->result.next_due = task->result.next_wall_ms = INT64_MAX;

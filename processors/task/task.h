@@ -63,6 +63,7 @@
  *   end + grace. A record counts in the windows that contain its time and that have not ended for
  *   its partition. If there is none, the record is late. For a record from an internal topic, the
  *   time of the partition that it came from counts (record_clock.h).
+ *   A record that counts, but misses a window, is partly late: see window_store.partly_late.
  *
  * So the contents of each window, and which records are late, depend only on the contents of the
  * input partitions. They do not depend on the order in which partitions are read, or on batch

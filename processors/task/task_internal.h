@@ -191,8 +191,10 @@ struct task {
     size_t current_undo_mark; /* length of the undo log before the current record's effects */
     uint64_t current_late;    /* counters.late before the current record's effects */
     uint64_t current_dropped; /* the same for counters.dropped */
-    int sticky;               /* first error of an effect in this callback, or 0 */
-    enum task_fault fault;    /* the cause of `sticky` */
+    uint64_t current_partly_late;
+    uint64_t add_rows;     /* see task_set_add_rows */
+    int sticky;            /* first error of an effect in this callback, or 0 */
+    enum task_fault fault; /* the cause of `sticky` */
     /* The instance has processed a record whose effects were undone, so it must be destroyed and
      * created again. */
     bool instance_outdated;

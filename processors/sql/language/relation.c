@@ -227,7 +227,8 @@ static const struct {
                     "lag BIGINT, error VARCHAR, warning VARCHAR" },
     { "queries", "name VARCHAR, state VARCHAR, records BIGINT, lag BIGINT, error VARCHAR, "
                  "query VARCHAR, dialect BIGINT, late BIGINT, dropped BIGINT, dead BIGINT, "
-                 "warning VARCHAR, state_memory BIGINT, state_disk BIGINT, state_percent BIGINT" },
+                 "warning VARCHAR, state_memory BIGINT, state_disk BIGINT, state_percent BIGINT, "
+                 "partly_late BIGINT" },
     { "streams", "name VARCHAR, topic VARCHAR, columns VARCHAR" },
     { "tables", "name VARCHAR, topic VARCHAR, columns VARCHAR" },
     { "views", "name VARCHAR, statement VARCHAR" },

@@ -24,6 +24,7 @@
 #include "processors/sql/language/parse.h"
 #include "processors/sql/live/task.h"
 #include "processors/sql/rows/writer.h"
+#include "processors/task/skipped.h"
 
 enum {
     HASHED_MIN = 64,  /* a longer value of a DISTINCT aggregate is stored as its hash */
@@ -198,13 +199,16 @@ static void begin_added_key(
 static void store_value(struct live_task *task, size_t index, const struct out *key)
 {
     const struct live_plan *plan = &task->query->plan;
-    if (plan->window && plan->keep[index] == KEEP_LIST)
-        (void)mr_win_add(task->task, (uint16_t)task->query->list_store, live_buf(key), 1);
-    else if (plan->window)
-        (void)mr_win_add(task->task, (uint16_t)task->query->value_store, live_buf(key), 0);
-    else if (!count_value(task, key, plan->kept[index].unique) &&
-             plan->keep[index] == KEEP_DISTINCT)
+    if (plan->window) {
+        bool list = plan->keep[index] == KEEP_LIST;
+        uint16_t store = (uint16_t)(list ? task->query->list_store : task->query->value_store);
+        task_set_add_rows(task->task, 0); /* the row was counted with its group */
+        (void)mr_win_add(task->task, store, live_buf(key), list);
+        task_set_add_rows(task->task, 1);
+    } else if (!count_value(task, key, plan->kept[index].unique) &&
+               plan->keep[index] == KEEP_DISTINCT) {
         memset(task->accumulator.data + LIVE_ACC_HEAD + index * CELL_SIZE, 0, CELL_SIZE);
+    }
 }
 
 void live_values_add(struct live_task *task)

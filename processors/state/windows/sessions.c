@@ -111,6 +111,23 @@ static int grow(struct sessions *sessions, struct kv_slot *slot, struct bytes li
     return 0;
 }
 
+/* Return whether a record may be too late for a session before it. Closed sessions are not kept, so
+ * this can't be known. If the record joins a session that begins no later, then the first record of
+ * that one has missed the same. */
+static bool may_miss_session(
+    const struct window_store *store, struct bytes list, const struct window_add *add)
+{
+    int64_t last = add->time - store->spec.size_ms; /* of the oldest session in its reach */
+    if (add->partition_time < session_closes(&store->spec, last) && last >= store->closed_end)
+        return false;
+    for (const struct window_session *next = session_first(list); next;
+         next = session_next(list, next)) {
+        if (next->start <= add->time && session_joins(&store->spec, add, next))
+            return false;
+    }
+    return true;
+}
+
 static int ops_add(struct window_store *store, const struct window_add *add)
 {
     struct sessions *sessions = sessions_of(store);
@@ -126,6 +143,7 @@ static int ops_add(struct window_store *store, const struct window_add *add)
         list = kv_table_find(&sessions->rows, add->key, &slot);
     if (!add->old && only_grows(sessions, list, add))
         return grow(sessions, slot, list, add);
+    store->partly_late = may_miss_session(store, list, add);
     int r = session_list_add(store, list, add, &sessions->acc, &sessions->list);
     if (r || !sessions->list.len)
         return r;

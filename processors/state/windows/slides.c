@@ -258,6 +258,8 @@ static int ops_add(struct window_store *store, const struct window_add *add)
     int64_t from = counts_from(slides, add), end = add->time + store->spec.size_ms;
     if (from >= end)
         return WINDOWS_LATE;
+    if (from > add->time)
+        store->partly_late = true;
     begin_batch(slides);
     struct slide_key *key = slides_get_key(slides, add->key);
     begin_change(slides, key);

@@ -35,6 +35,9 @@ struct window_store {
      */
     int64_t closed_end;
     uint64_t evictions; /* when this changes, the rows that `read` has returned are invalid */
+    /* Set by `add` if the record is too late for one of its hopping windows, for its own sliding
+     * window, or for a session that it might have joined. The caller clears it. */
+    bool partly_late;
 };
 
 /* A piece of state from a previous version of the store: a session, a point of a sliding window, or

@@ -245,8 +245,8 @@ static void set_home(struct slice *slice, uint32_t slot, uint64_t home)
 }
 
 /* Return the number of the first window in which a record counts, among the windows that contain
- * its time; or -1 if it counts in none of them. See windows.h. */
-static int32_t first_counting_window(const struct windows *windows, const struct window_add *add)
+ * its time; or -1 if it counts in none of them. See windows.h. Sets partly_late. */
+static int32_t first_counting_window(struct windows *windows, const struct window_add *add)
 {
     const struct window_spec *spec = &windows->base.spec;
     int64_t closed_end = windows->base.closed_end;
@@ -264,6 +264,7 @@ static int32_t first_counting_window(const struct windows *windows, const struct
     int64_t first = windows_first_end(windows, add->time);
     if (last <= ended || last <= closed_end)
         return -1;
+    windows->base.partly_late = first <= ended || first <= closed_end;
     /* A number can go into the slice's whole value if only closed windows must exclude it, because
      * these are never read again. An accumulator can't: the order of merging must not depend on
      * when windows have closed. */

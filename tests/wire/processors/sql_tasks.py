@@ -68,6 +68,28 @@ def test_the_counters_and_the_state_are_those_of_all_tasks():
         assert found == [[1000, found[0][1], 0, 9, True, 0, 0]] * 3 and found[0][1] > 0, found
 
 
+def test_records_that_miss_some_windows_are_counted():
+    hop = "HOP(TABLE s, DESCRIPTOR(_ts), INTERVAL '1' MINUTE, INTERVAL '5' MINUTE)"
+    session = "SESSION(TABLE s, DESCRIPTOR(_ts), INTERVAL '1' MINUTE)"
+    # In seconds. 545 is out of order, but none of its hopping windows has ended.
+    times = [("a", 480), ("z", 550), ("z", 560), ("a", 530), ("a", 531), ("a", 532), ("z", 555), ("b", 545), ("b", 0)]
+    lines = [json.dumps({"partition": 0, "timestamp": START_MS // 60000 * 60000 + 1000 * time,
+                         "value": {"k": k, "v": time}}) for k, time in times]
+    with harness.Broker() as broker:
+        sql(broker, "CREATE STREAM s (k VARCHAR, v BIGINT) WITH (partitions = 2, retention = '100000 days')")
+        harness.millrace("produce", "s", "-J", "-q", broker=broker, input="\n".join(lines))
+        cases = [(tasks, hop, aggregate, 3) for tasks in (1, 2)
+                 for aggregate in ("COUNT(*)", "SUM(v)", "COUNT(DISTINCT v)")] + [(1, session, "COUNT(*)", 2)]
+        for i, (tasks, window, aggregate, expected) in enumerate(cases):
+            sql(broker, f"CREATE TABLE t{i} WITH (tasks = {tasks}) AS SELECT window_start, k, {aggregate} AS n"
+                        f" FROM {window} GROUP BY window_start, window_end, k")
+            row = settle(broker, f"t{i}", len(times))
+            assert (row["late"], row["partly_late"]) == (1, expected), (cases[i], row)
+        broker.restart(crash=True)
+        settle(broker, "t3", len(times))
+        assert sql(broker, "SELECT late, partly_late FROM system.queries WHERE name = 't3'") == [[1, 3]]
+
+
 def test_several_tasks_give_the_result_of_one():
     with harness.Broker() as broker:
         begin(broker)

@@ -62,7 +62,7 @@ struct run {
     int absent_ms; /* how long the broker has not answered */
     bool shows;    /* the progress line is on the terminal */
     /* sums of all processors of the run, from the last response */
-    json_int_t records, emitted, late, dropped, dead, lag;
+    json_int_t records, emitted, late, partly_late, dropped, dead, lag;
     struct out dead_topics; /* names of the dead-letter topics that got records */
 };
 
@@ -101,7 +101,8 @@ static enum run_state read_state(struct run *run, const json_t *processors)
 {
     size_t found = 0, finished = 0;
 
-    run->records = run->emitted = run->late = run->dropped = run->dead = run->lag = 0;
+    run->records = run->emitted = run->late = run->partly_late = run->dropped = run->dead =
+        run->lag = 0;
     run->dead_topics.len = 0;
     for (size_t i = 0; i < json_array_size(processors); i++) {
         const json_t *one = json_array_get(processors, i);
@@ -118,6 +119,7 @@ static enum run_state read_state(struct run *run, const json_t *processors)
         run->records += count_of(run, one, "records");
         run->emitted += count_of(run, one, "emitted");
         run->late += count_of(run, one, "late");
+        run->partly_late += count_of(run, one, "partly_late");
         run->dropped += count_of(run, one, "dropped");
         run->dead += count_of(run, one, "dead");
         run->lag += number_of(one, "lag");
@@ -231,9 +233,9 @@ static int unload(const struct run *run)
 static void print_result(const struct run *run)
 {
     if (run->settings->process.json) {
-        json_t *result = json_pack("{s:s, s:I, s:I, s:I, s:I, s:I}", "name", run->name, "records",
-            run->records, "emitted", run->emitted, "dead", run->dead, "late", run->late, "dropped",
-            run->dropped);
+        json_t *result = json_pack("{s:s, s:I, s:I, s:I, s:I, s:I, s:I}", "name", run->name,
+            "records", run->records, "emitted", run->emitted, "dead", run->dead, "late", run->late,
+            "dropped", run->dropped, "partly_late", run->partly_late);
         print_json(json_incref(result));
         json_decref(result);
         return;
@@ -244,6 +246,9 @@ static void print_result(const struct run *run)
     if (run->late)
         terminal_print(
             "%" JSON_INTEGER_FORMAT " records came too late for their window\n", run->late);
+    if (run->partly_late)
+        terminal_print("%" JSON_INTEGER_FORMAT " records came too late for some of their windows\n",
+            run->partly_late);
     if (run->dead)
         terminal_print("%" JSON_INTEGER_FORMAT " records could not be processed; see %.*s\n",
             run->dead, (int)run->dead_topics.len, (const char *)run->dead_topics.data);

@@ -152,6 +152,8 @@ static void print_counters(const struct test *test)
         terminal_message("%s: %" PRIu64 " records, %" PRIu64 " emitted, %" PRIu64 " late, %" PRIu64
                          " dropped, %" PRIu64 " dead\n",
             sum.processor, sum.records, sum.emitted, sum.late, sum.dropped, sum.dead);
+        if (sum.partly_late)
+            terminal_message("%s: %" PRIu64 " partly late\n", sum.processor, sum.partly_late);
         for (size_t j = 0; j < sum.metric_count; j++)
             terminal_message(
                 "%s: %s = %" PRId64 "\n", sum.processor, sum.metrics[j].name, sum.metrics[j].value);

@@ -148,6 +148,7 @@ static void print_result(const struct run *run)
         all.records += one.records;
         all.emitted += one.emitted;
         all.late += one.late;
+        all.partly_late += one.partly_late;
         all.dropped += one.dropped;
         all.dead += one.dead;
         if (one.dead)
@@ -156,11 +157,14 @@ static void print_result(const struct run *run)
     }
     if (all.late)
         out_printf(&notes, "%" PRIu64 " records came too late for their window\n", all.late);
+    if (all.partly_late)
+        out_printf(&notes, "%" PRIu64 " records came too late for some of their windows\n",
+            all.partly_late);
     if (run->settings->common.json)
-        print_json(json_pack("{s:s, s:I, s:I, s:I, s:I, s:I}", "name", name, "records",
+        print_json(json_pack("{s:s, s:I, s:I, s:I, s:I, s:I, s:I}", "name", name, "records",
             (json_int_t)all.records, "emitted", (json_int_t)all.emitted, "dead",
-            (json_int_t)all.dead, "late", (json_int_t)all.late, "dropped",
-            (json_int_t)all.dropped));
+            (json_int_t)all.dead, "late", (json_int_t)all.late, "dropped", (json_int_t)all.dropped,
+            "partly_late", (json_int_t)all.partly_late));
     else
         terminal_print("%s: %" PRIu64 " records processed, %" PRIu64 " written\n%.*s", name,
             all.records, all.emitted, (int)notes.len, notes.len ? (const char *)notes.data : "");

@@ -222,6 +222,7 @@ function factsOf(processor) {
         ['Reads', links(processor.inputs)], ['Writes', links(processor.outputs)],
         ['Records', [count(processor.records)]],
         ['Written', [count(processor.emitted)]], ['Lag', [count(processor.lag)]], ['Late', [count(processor.late)]],
+        ['Partly late', [count(processor.partly_late)]],
         ['Dropped', [count(processor.dropped)]], ['Dead letters', dead], ...stateFactsOf(processor),
         ['Last commit', [moment(processor.last_commit_ms)]],
         ['File', [processor.file]],

@@ -104,6 +104,7 @@ static int receive(struct live_task *task, const mr_rec *record)
     int r = MR_FATAL;
     if (rows > 0 && record->key.p) {
         mr_buf acc = mr_bytes(record->value.p + COMBINED_HEAD, record->value.n - COMBINED_HEAD);
+        task_set_add_rows(t, (uint64_t)rows);
         if (plan->sink == SINK_TOP)
             r = mr_win_merge(t, store, record->key, acc);
         else if (plan->counts_rows)

@@ -27,6 +27,7 @@ static void write_one(struct out *out)
         .counters.dropped = 4,
         .counters.dead = 5,
         .counters.ahead = 6,
+        .counters.partly_late = 7,
         .emitting = true,
         .emitting_store = 1,
         .emitting_end = 99,
@@ -48,6 +49,7 @@ TEST(task_checkpoint, round_trips)
     cr_assert_eq(checkpoint.counters.dead, 5);
     cr_assert_eq(checkpoint.emitting_rows_done, 256);
     cr_assert_eq(checkpoint.counters.ahead, 6);
+    cr_assert_eq(checkpoint.counters.partly_late, 7);
     cr_assert_eq(checkpoint.inputs[0].time.order.seq, 7);
     cr_assert_eq(checkpoint.inputs[0].time.clock.unconfirmed, 90000);
     cr_assert_eq(checkpoint.inputs[0].time.log_clock.unconfirmed, 80000);

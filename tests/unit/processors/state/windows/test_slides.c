@@ -113,7 +113,9 @@ TEST(slides, a_late_record_counts_in_the_results_that_have_not_ended_for_its_par
     cr_assert_eq(add(store, "k", 109, TASK_NO_TIME, 4), 0);
     cr_assert_eq(add(store, "k", 110, TASK_NO_TIME, 8), 0);
     /* The results at 100, 101 and 102 have ended for a partition with the time 108. */
+    cr_assert(!store->partly_late);
     cr_assert_eq(add(store, "k", 100, 108, 16), 0);
+    cr_assert(store->partly_late);
     cr_assert_eq(add(store, "k", 100, 114, 32), 0);
     cr_assert_eq(add(store, "k", 100, 115, 64), WINDOWS_LATE);
     cr_assert_str_eq(close_until(store, 1000), "k100:1 k103:19 k109:55 k110:14 ");
