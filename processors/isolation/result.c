@@ -304,7 +304,6 @@ static void store_checkpoint(struct task *task, const struct task_checkpoint *ch
     progress->emitting_end = checkpoint->emitting ? checkpoint->emitting_end : 0;
     progress->emitting_rows_done = checkpoint->emitting ? checkpoint->emitting_rows_done : 0;
     progress->finish_at = checkpoint->finish_at;
-    progress->overdue_time = checkpoint->overdue_time;
     progress->finished = checkpoint->finished;
     memcpy(progress->flush_ids, checkpoint->flush_ids, sizeof(progress->flush_ids));
     for (size_t i = 0; i < progress->input_count; i++) {

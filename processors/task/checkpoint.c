@@ -13,7 +13,7 @@
  *   | u32 stores × { u16 len, name | u16 kind | u16 version | i64 size | i64 step
  *                   | uuid changelog | i64 log_start | i64 closed_end
  *                   | u16 window kind | u8 unreported | i64 old_end | i64 offset }
- *   | 2 × u64 flush ids, which are 0 without files | i64 overdue_time | u64 partly_late
+ *   | 2 × u64 flush ids, which are 0 without files | u64 partly_late
  *   | only if an input has a pending record: u32 index of the input | u32 len, the record
  *
  * In version 3, a store ends after `old_end`, and nothing follows the stores.
@@ -80,7 +80,6 @@ void task_checkpoint_write(const struct task_checkpoint *checkpoint, struct out 
     }
     for (size_t i = 0; i < 2; i++)
         out_u64(out, checkpoint->flush_ids[i]);
-    out_u64(out, checkpoint->overdue_time);
     out_u64(out, given->partly_late);
     for (size_t i = 0; i < checkpoint->input_count; i++) {
         if (!checkpoint->inputs[i].pending.len)
@@ -186,7 +185,6 @@ int task_checkpoint_read(struct bytes from, struct task_checkpoint *ret)
     if (version > 3) {
         checkpoint.flush_ids[FLUSH_LAST] = cursor_u64(&cursor);
         checkpoint.flush_ids[FLUSH_NEXT] = cursor_u64(&cursor);
-        checkpoint.overdue_time = cursor_i64(&cursor);
         to->partly_late = cursor_u64(&cursor);
     }
     if (version > 3 && cursor.left)

@@ -92,7 +92,6 @@ struct task_checkpoint {
     uint64_t emitting_rows_done; /* how many rows the plugin has processed */
     int64_t finish_at;           /* see finish.c; TASK_NO_TIME: the input has not ended */
     bool finished;               /* `end` was called */
-    int64_t overdue_time;        /* see task_note_timer; 0: no timer is overdue */
     struct task_checkpoint_input *inputs;
     size_t input_count;
     struct task_checkpoint_store *stores;

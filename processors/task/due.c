@@ -17,7 +17,9 @@ static enum step_result call_timer(struct task *task, uint16_t clock, int64_t un
         return STEP_OK;
     task_enter(task, CALL_TIMER);
     task->call_time = timer.at;
-    task->call_due = clock == MR_CLOCK_EVENT ? int64_max(timer.at, task->overdue_time)
+    if (timer.at >= task->overdue.time)
+        task->overdue = (struct task_overdue){ 0 };
+    task->call_due = clock == MR_CLOCK_EVENT ? int64_max(timer.at, task->overdue.time)
                                              : task_timer_time(task, task->watermark);
     task->call_key = timer.key;
     task->call_home = timer.home;
@@ -124,7 +126,7 @@ enum step_result task_handle_due(struct task *task)
         if (result != STEP_OK)
             return result;
     }
-    task->overdue_time = 0;
+    task->overdue = (struct task_overdue){ 0 };
     for (size_t i = 0; task->watermark != TASK_NO_TIME && i < task->settings->store_count; i++) {
         struct window_store *windows = task->stores[i].windows;
         if (windows)

@@ -95,8 +95,10 @@ static uint64_t home_of(struct task *task, struct bytes row_key)
 }
 
 /* Return a row to be stored at the current time. */
-static struct store_row new_row(struct task *task, mr_buf key, struct bytes value)
+static struct store_row new_row(struct task *task, uint16_t index, mr_buf key, struct bytes value)
 {
+    if (task->timers && task->stores[index].spec->ttl_ms)
+        task_note_put(task, index);
     struct bytes bytes = host_bytes(key);
     return (struct store_row){ bytes, value, task_current_time(task), home_of(task, bytes) };
 }
@@ -128,7 +130,7 @@ mr_buf task_host_get(mr_task *handle, uint16_t index, mr_buf key)
     if (store->versions)
         return host_buf(
             timed_table_get(timed_of(store), host_bytes(key), task_table_time(task, store), 0));
-    int64_t now = task_lookup_time(task);
+    int64_t now = task_lookup_time(task, index);
     if (store->spec->decl->kind == MR_STORE_TIMED)
         return host_buf(
             timed_table_get(timed_of(store), host_bytes(key), task_current_time(task), now));
@@ -142,7 +144,7 @@ int task_host_put(mr_task *handle, uint16_t index, mr_buf key, mr_buf value)
     struct task_store *store = store_for_effect(task, index, KV | TIMED, "put");
     if (!store)
         return MR_EINVAL;
-    struct store_row row = new_row(task, key, host_bytes(value));
+    struct store_row row = new_row(task, index, key, host_bytes(value));
     int r = store->spec->decl->kind == MR_STORE_TIMED ? timed_table_put(timed_of(store), &row)
                                                       : kv_table_put(kv_of(store), &row);
     if (r)
@@ -158,9 +160,9 @@ int64_t task_host_add(mr_task *handle, uint16_t index, mr_buf key, int64_t delta
     if (!store)
         return MR_EINVAL;
     note_key(task, store, key);
-    struct store_row row = new_row(task, key, (struct bytes){ NULL, 0 });
+    struct store_row row = new_row(task, index, key, (struct bytes){ NULL, 0 });
     int64_t count = 0;
-    int r = kv_table_add(kv_of(store), &row, delta, task_lookup_time(task), &count);
+    int r = kv_table_add(kv_of(store), &row, delta, task_lookup_time(task, index), &count);
     if (r == -ERANGE)
         return task_fail_effect(task, FAULT_RECORD, MR_ERANGE,
             "add: the count of a key of store '%s' overflows", store->spec->decl->name);
@@ -226,7 +228,7 @@ mr_iter *task_host_scan(mr_task *handle, const mr_range *range)
     if (!iter)
         return NULL;
     task_close_scan(iter);
-    int64_t now = task_lookup_time(task);
+    int64_t now = task_lookup_time(task, range->store);
     struct bytes low = copy_bound(&iter->low, range->lo), high = copy_bound(&iter->high, range->hi);
     iter->kind = store->spec->decl->kind;
     iter->record = task->current;

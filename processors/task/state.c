@@ -93,7 +93,6 @@ void task_update_progress(struct task *task)
     progress->emitting_end = task->emission.id.end;
     progress->emitting_rows_done = task->emission.rows_done;
     progress->finish_at = task->finish_at;
-    progress->overdue_time = task->overdue_time;
     progress->finished = task->end_called;
     memcpy(progress->flush_ids, task->spill.ids, sizeof(progress->flush_ids));
     for (size_t i = 0; i < task->input_count; i++) {
@@ -182,7 +181,6 @@ int task_apply_checkpoint(struct task *task, const struct task_checkpoint *check
     task->seq = checkpoint->seq;
     task->watermark = checkpoint->watermark;
     task->finish_at = checkpoint->finish_at;
-    task->overdue_time = checkpoint->overdue_time;
     task->end_called = checkpoint->finished;
     task->counters = checkpoint->counters;
     memcpy(task->spill.ids, checkpoint->flush_ids, sizeof(task->spill.ids));

@@ -380,7 +380,7 @@ static void begin_write_batch(struct task *task)
     task->rollback_emission = task->emission;
     task->rollback_counters = task->counters;
     task->rollback_finish_at = task->finish_at;
-    task->rollback_overdue_time = task->overdue_time;
+    task->rollback_overdue = task->overdue;
     task->rollback_end_called = task->end_called;
     task->result.finished = false;
     task->crowded = windows_are_crowded(task);
@@ -415,7 +415,7 @@ static void undo_write_batch(struct task *task)
     task_undo_migration(task);
     copy_pending(&task->pending, &task->rollback_pending);
     task->finish_at = task->rollback_finish_at;
-    task->overdue_time = task->rollback_overdue_time;
+    task->overdue = task->rollback_overdue;
     task->end_called = task->rollback_end_called;
     task->result.finished = false;
     task->counters = task->rollback_counters;

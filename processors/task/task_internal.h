@@ -115,6 +115,15 @@ struct task_pending {
     struct out saved; /* empty: there is none */
 };
 
+/* What a late record leaves for the timers that it has set in the past, which are called next. It
+ * is not in the checkpoint: after a restart, such a timer finds all rows that were not dropped. */
+struct task_overdue {
+    uint32_t slot; /* with `offset`: the record */
+    int64_t offset;
+    int64_t time;    /* the timers find the rows that are alive at this time; 0: there is none */
+    uint64_t stores; /* bits of the stores that are exempt, because it wrote an expired row there */
+};
+
 struct task {
     mr_task handle; /* passed to the plugin; must be the first member */
     const struct task_settings *settings;
@@ -154,9 +163,9 @@ struct task {
     struct task_timers *timers;  /* NULL: the plugin has no timers */
     struct task_change *changes; /* those from change_first on are not applied yet */
     size_t change_first, change_count, change_capacity;
-    size_t migrating;                            /* the store whose rows `migrate` converts */
-    int64_t finish_at, rollback_finish_at;       /* see finish.c */
-    int64_t overdue_time, rollback_overdue_time; /* see task_note_timer */
+    size_t migrating;                      /* the store whose rows `migrate` converts */
+    int64_t finish_at, rollback_finish_at; /* see finish.c */
+    struct task_overdue overdue, rollback_overdue;
     bool end_called, rollback_end_called;
     struct task_emission { /* the window whose rows are being passed to the plugin */
         bool active;
@@ -283,10 +292,11 @@ int64_t task_output_clock(const struct task *task);
 /* Return the time at which expiry of rows is checked. This is the current time, unless the
  * watermark had passed that when the record came, or when the window or timer became due. So it is
  * never before the time up to which rows have been dropped, which depends on the commits. */
-int64_t task_lookup_time(struct task *task);
-/* Note that a host call has set an event timer. If the watermark has passed it, the timer is
- * overdue: it is called next, and finds the rows that are alive now. */
+int64_t task_lookup_time(struct task *task, uint16_t store);
+/* Note that a host call has set an event timer, or has written a row to a store with a time to
+ * live: see struct task_overdue. */
 void task_note_timer(struct task *task, int64_t at);
+void task_note_put(struct task *task, uint16_t store);
 /* Note that a host call has created a window or a timer that is due at `at`. If it may be due
  * before the next record, the call of the plugin ends after the current record. */
 void task_note_due(struct task *task, int64_t at);

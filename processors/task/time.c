@@ -41,7 +41,8 @@ int64_t task_current_time(const struct task *task)
     return time > 0 ? time : 0;
 }
 
-int64_t task_lookup_time(struct task *task)
+/* Return the time of task_lookup_time, without the exception for a timer's store. */
+static int64_t expiry_time(struct task *task)
 {
     int64_t time = task_current_time(task);
     if (task->callback == CALL_TIMER || task->callback == CALL_WINDOW)
@@ -55,14 +56,44 @@ int64_t task_lookup_time(struct task *task)
     return time < watermark ? watermark : time;
 }
 
+static uint64_t store_bit(uint16_t store)
+{
+    return UINT64_C(1) << store % 64;
+}
+
+int64_t task_lookup_time(struct task *task, uint16_t store)
+{
+    bool exempt = task->callback == CALL_TIMER && task->call_time < task->overdue.time &&
+                  task->overdue.stores & store_bit(store);
+    return exempt ? task_current_time(task) : expiry_time(task);
+}
+
+/* Return task->overdue, without what an earlier record has left there. */
+static struct task_overdue *own_overdue(struct task *task)
+{
+    if (task->callback == CALL_BATCH && task->current) {
+        uint32_t i = task_current_index(task);
+        const struct task_overdue own = { task->metas[i].slot, task->recs[i].offset };
+        if (own.slot != task->overdue.slot || own.offset != task->overdue.offset)
+            task->overdue = own;
+    }
+    return &task->overdue;
+}
+
+void task_note_put(struct task *task, uint16_t store)
+{
+    if (expiry_time(task) - task_current_time(task) >= task->stores[store].spec->ttl_ms)
+        own_overdue(task)->stores |= store_bit(store);
+}
+
 void task_note_timer(struct task *task, int64_t at)
 {
-    if (at < task_lookup_time(task)) {
+    if (at < expiry_time(task)) {
         bool is_due = task->callback == CALL_TIMER || task->callback == CALL_WINDOW;
         int64_t passed =
             is_due ? task->call_due : task_timer_time(task, task_update_watermark(task));
         if (at < passed)
-            task->overdue_time = int64_max(task->overdue_time, passed);
+            own_overdue(task)->time = passed;
     }
     task_note_due(task, task_timer_due(task, at));
 }

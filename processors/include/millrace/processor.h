@@ -577,9 +577,10 @@ typedef struct {
     uint32_t flags; /* always 0 */
     /* [0.2] Time to live of a store without windows; 0: for ever. A key is gone when the current
      * time is ttl_ms after its last change. The watermark counts instead if it is later: that at
-     * which a late record came, a window closed, or a timer of the past was set. A timed store
-     * needs a time to live: each value is gone ttl_ms after its time, in a table ttl_ms after the
-     * next value of its key. */
+     * which a late record came, a window closed, or a timer of the past was set. Such a timer
+     * still finds the expired rows that its record has written; whether it finds other expired rows
+     * of the same store is not defined. A timed store needs a time to live: each value is gone
+     * ttl_ms after its time, in a table ttl_ms after the next value of its key. */
     int64_t ttl_ms;
     const char *name;
 

@@ -98,14 +98,14 @@ TEST(task_timers, find_the_rows_that_were_alive_at_their_time)
     end_world(world);
 }
 
-/* A record without a value only sets a timer. */
+/* A record with the value "?" sets a timer, one with "!" writes a row, and "?!" does both. */
 static int ask_batch(mr_task *t, mr_batch *b)
 {
     for (const mr_rec *r; (r = mr_next(b));) {
-        if (r->value.n)
-            mr_put(t, 0, r->key, r->value);
-        else
+        if (memchr(r->value.p, '?', r->value.n))
             mr_timer_at(t, r->key, 0, r->ts + 5);
+        if (memchr(r->value.p, '!', r->value.n))
+            mr_put(t, 0, r->key, r->value);
     }
     return MR_OK;
 }
@@ -120,23 +120,20 @@ TEST(task_timers, of_the_past_find_the_rows_that_are_alive_when_they_are_set)
 {
     static const mr_store_decl seen = { sizeof(seen), MR_STORE_KV, .ttl_ms = 50, .name = "seen" };
     static const mr_store_decl *const stores[] = { &seen, NULL };
-    static const struct {
-        int64_t ts;
-        const char *key, *value;
-    } records[] = { { 100, "a", "1" }, { 120, "b", "1" }, { 160, "c", "1" }, { 101, "a", "" },
-        { 161, "c", "" }, { 121, "b", "" }, { 300, "d", "1" } };
+    static const struct world_record records[] = { { 100, "a", "!" }, { 120, "b", "!" },
+        { 160, "c", "!" }, { 102, "e", "!" }, { 101, "a", "?" }, { 161, "c", "?" },
+        { 121, "b", "?" }, { 103, "own", "?!" }, { 104, "a", "?" }, { 300, "d", "!" } };
     mr_processor processor = due_first(&heartbeats);
     processor.stores = stores;
     processor.batch = ask_batch;
     processor.timer = say_if_found;
-    for (int commits = 0; commits < 2; commits++) {
+    for (size_t step = 1; step <= ARRAY_COUNT(records); step += ARRAY_COUNT(records) - 1) {
         struct world *world = begin_with_one_partition(&processor);
-        for (size_t i = 0; i < ARRAY_COUNT(records); i++) {
-            produce(world, 0, records[i].ts, records[i].key, records[i].value);
-            if (commits || i + 1 == ARRAY_COUNT(records))
-                world_run(world);
+        for (size_t i = 0; i < ARRAY_COUNT(records); i += step) {
+            world_produce(world, 0, &records[i], step);
+            world_run(world);
         }
-        expect_output(world, "106 a=n\n126 b=y\n166 c=y\n");
+        expect_output(world, "106 a=n\n126 b=y\n108 own=y\n109 a=n\n166 c=y\n");
         end_world(world);
     }
 }
