@@ -2,6 +2,7 @@
 #include "processors/isolation/worker_main.h"
 
 #include <errno.h>
+#include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
@@ -62,6 +63,13 @@ static void run_loop(void *context)
         plugin_loop(&start->self, &start->load, start->warning);
 }
 
+/* Map large blocks apart. The buffers of flushes and compactions would leave holes in the heap. */
+static void tune_memory(void)
+{
+    (void)mallopt(M_MMAP_THRESHOLD, 256 * 1024);
+    (void)mallopt(M_TRIM_THRESHOLD, 4 * 1024 * 1024);
+}
+
 static void serve(struct worker_start *start)
 {
     char missing[WARNING_SIZE];
@@ -75,6 +83,8 @@ static void serve(struct worker_start *start)
         "LOAD");
     bool is_sql = start->load.kind != WORKER_PLUGIN;
     (void)prctl(PR_SET_NAME, is_sql ? "millrace-sql" : "millrace-plugin");
+    if (start->load.state_dir)
+        tune_memory();
     start->warning = sandbox_enter(&start->load, &start->self.may_write, missing, sizeof(missing));
     if (is_sql && scope_init(scope, sql_failed))
         worker_exit(WORKER_EXIT_MEMORY);

@@ -30,7 +30,7 @@
  *   memory.max            memory limit of each worker process (half of the machine's memory)
  *   workers               how many tasks run at the same time, each in a worker process of its own
  *                         (1; in a bounded run, the number of cores)
- *   state.bytes.max       memory for one task's state; more goes to disk (160m for each worker)
+ *   state.bytes.max       memory for one task's state; more goes to disk (144m for each worker)
  *   state.disk.max        disk space for the state of one task (100g)
  *   compression           codec of the output batches (none)
  *   on.error              fail, dead or drop: what to do with a record if a host call fails because

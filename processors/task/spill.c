@@ -24,7 +24,7 @@ enum {
     REPLAY_RECORDS_MAX = 200000,
     REPLAY_BYTES_MAX = 32 << 20,
     /* By default the tasks of a worker share this much. With the broker, that fits in 256 MiB. */
-    WORKER_BYTES = 160 << 20,
+    WORKER_BYTES = 144 << 20,
     WORKER_OTHER_BYTES = 64 << 20, /* what they leave of a lower limit */
     TASK_BYTES_MIN = 16 << 20,
     STEP_BYTES_MIN = 1 << 20, /* a write batch may add this much, or 1/8 of the task's memory */

@@ -100,7 +100,7 @@
  *   memory.max         memory of each worker process (half of the machine's)
  *   workers            how many tasks run at the same time, 1 to 64 (1; with --until-end, the
  *                      number of cores)
- *   state.bytes.max    memory for one task's state; more goes to disk (160m for each worker)
+ *   state.bytes.max    memory for one task's state; more goes to disk (144m for each worker)
  *   state.disk.max     disk space for the state of one task (100g)
  *   compression        codec of the output records (none)
  *   align              accepted, without effect

@@ -316,7 +316,7 @@ const struct command process_commands[] = {
             "  workers\n"
             "      how many tasks run at the same time, 1 to 64 (1; until the end: all cores)\n"
             "  state.bytes.max\n"
-            "      memory for one task's state; more goes to disk (160m for each worker)\n"
+            "      memory for one task's state; more goes to disk (144m for each worker)\n"
             "  state.disk.max\n"
             "      disk space for the state of one task (100g)\n"
             "  compression\n"
