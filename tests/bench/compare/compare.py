@@ -22,7 +22,8 @@ because its committed progress lags too far to leave out a tenth. Memory is what
              known
     state    `count` with state beyond memory (--large 50000000): a record for each key in random order, then a fifth as
              many with random keys. Memory is the peak (RSS). Then `restart` with this state
-    pairs    a join of two streams of 300 records per second within a day, which takes --large 51840000 records
+    pairs    a join of two streams of 300 records per second within a day, which takes --large 51840000 records. A
+             like refers to a click of about a minute ago, but --old-percent of them to any earlier click
 
 With --cluster, `millrace process run -b` takes the place of the Millrace broker: it runs the jobs over stored records
 against the same Apache Kafka as Kafka Streams. There is one more job, `words`: a word count through an internal topic.
@@ -59,6 +60,7 @@ CLICKS_OF_USER = 15
 TAGS = 100000
 WORDS_OF_LINE = 9
 PAIRS_PER_S = 300
+LIKE_AFTER_S = 60
 SCATTER = 2654435761  # a prime, so multiplying by it permutes the numbers below a smaller modulus
 
 
@@ -250,13 +252,17 @@ def state(sides: list[Side], chosen: argparse.Namespace, directory: pathlib.Path
 
 
 def pairs(sides: list[Side], chosen: argparse.Namespace, directory: pathlib.Path) -> None:
-    """Each like refers to a random earlier click."""
+    def click_of(like: int) -> int:
+        if chance.random() * 100 < chosen.old_percent:
+            return chance.randrange(like + 1)
+        return max(0, like - int(chance.expovariate(1 / (LIKE_AFTER_S * PAIRS_PER_S))))
+
     chance, count = random.Random(4), chosen.large // 2
     start = int(time.time() * 1000) - count * 1000 // PAIRS_PER_S
     for topic in ("liked", "likes"):
         with open(directory / topic, "w", encoding="ascii") as file:
             for number in range(count):
-                key = (chance.randrange(number + 1) if topic == "likes" else number) * SCATTER % count
+                key = (click_of(number) if topic == "likes" else number) * SCATTER % count
                 file.write(f'{{"key":"post{key}","timestamp":{start + number * 1000 // PAIRS_PER_S},"value":'
                            f'{{"id":{number},"user":"user{number % 9973}","price":{number % 100}}}}}\n')
         store(sides, topic, directory / topic)
@@ -276,6 +282,7 @@ def main() -> None:
     parser.add_argument("--records", type=int, default=300000)
     parser.add_argument("--keys", type=int, default=1000000)
     parser.add_argument("--large", type=int, default=10000000)
+    parser.add_argument("--old-percent", type=float, default=5)
     chosen = parser.parse_args()
     known = CLUSTER_JOBS if chosen.cluster else [*JOBS, *OTHERS]
     jobs = chosen.jobs.split(",") if chosen.jobs else [job for job in known if job not in LARGE_JOBS]
