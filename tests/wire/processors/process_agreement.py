@@ -44,7 +44,7 @@ def by_key(lines):
     return found
 
 
-def check(file, inputs, outputs):
+def check(file, inputs, outputs, dead=()):
     """Run a file in the three ways. `inputs` has the records of each topic."""
     with harness.Broker({"num.partitions": PARTITIONS}) as broker:
         for topic, made in inputs.items():
@@ -52,13 +52,16 @@ def check(file, inputs, outputs):
         harness.millrace("process", "run", file, "--until-end", broker=broker)
         expected = by_key(consume(broker, outputs))
         assert {topic for topic, _ in expected} == set(outputs), expected
+        letters = by_key(consume(broker, dead))
+        assert {topic for topic, _ in letters} == set(dead), letters
         renamed = [word for topic in outputs for word in ("-c", f"output.{topic}=b-{topic}")]
         harness.millrace("process", "run", file, "--until-end", "-b", broker.bootstrap, *renamed)
         tested = harness.millrace("process", "test", file, "-", "-p", PARTITIONS, input=consume(broker, inputs)).stdout
-        for way, lines in (("run -b", consume(broker, [f"b-{topic}" for topic in outputs])), ("test", tested)):
+        for way, lines, wanted in (("run -b", consume(broker, [f"b-{topic}" for topic in outputs]), expected),
+                                   ("test", tested, expected | letters)):
             found = by_key(lines)
-            for key in expected.keys() | found.keys():
-                assert found.get(key) == expected.get(key), (way, key, found.get(key), expected.get(key))
+            for key in wanted.keys() | found.keys():
+                assert found.get(key) == wanted.get(key), (way, key, found.get(key), wanted.get(key))
 
 
 def test_session_windows_and_late_records():
@@ -70,7 +73,7 @@ def test_two_streams_and_timers():
     def make(choice):
         return f"o{choice.randrange(40)}", str(choice.randrange(100))
     check(EXAMPLES / "join.so", {"orders": records(200, 400_000, make), "payments": records(200, 400_000, make, 2)},
-          ["paid", "unpaid"])
+          ["paid", "unpaid"], ["join.dead"])
 
 
 def test_a_global_table():
