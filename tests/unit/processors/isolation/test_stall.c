@@ -53,9 +53,11 @@ TEST(stall, samples_a_child)
 {
     int status;
     pid_t child = fork();
-    while (child == 0) {
-        (void)raise(SIGSTOP);
-        (void)pause();
+    if (child == 0) {
+        for (;;) {
+            (void)raise(SIGSTOP);
+            (void)pause();
+        }
     }
     cr_assert_eq(waitpid(child, &status, WUNTRACED), child);
     enum thread_state stopped = stall_sample(child, child).state, state;

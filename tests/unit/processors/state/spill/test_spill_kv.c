@@ -49,7 +49,7 @@ static struct bytes key_of(const struct model *model, int number, bool bound, ui
     memset(to, 0, KEY_SIZE);
     if (!model->grouped) {
         to[0] = (uint8_t)(number / OF_GROUP);
-        return bytes_of(to, (size_t)(number % OF_GROUP + (number >= OF_GROUP)));
+        return bytes_of(to, (size_t)(number % OF_GROUP) + (number >= OF_GROUP));
     }
     to[1] = (uint8_t)(number / OF_GROUP);
     to[1 + KV_GROUP_BOUND] = (uint8_t)(number % OF_GROUP);
