@@ -23,7 +23,7 @@ enum {
     /* A restart replays the changelogs since the last flush, which should take under a second. */
     REPLAY_RECORDS_MAX = 200000,
     REPLAY_BYTES_MAX = 32 << 20,
-    /* By default the tasks of a worker share this much. With the broker, that fits in 256 MiB. */
+    /* By default the tasks of a worker share this much, so that it stays within 256 MiB. */
     WORKER_BYTES = 144 << 20,
     WORKER_OTHER_BYTES = 64 << 20, /* what they leave of a lower limit */
     TASK_BYTES_MIN = 16 << 20,
