@@ -1,4 +1,4 @@
-/* json_marks.h - tells an encoder which strings of a JSON text stand for times or for binary. */
+/* json_marks.h - marks the strings of a JSON text that encode a time or binary data. */
 #ifndef PROTOCOL_FORMATS_JSON_JSON_MARKS_H
 #define PROTOCOL_FORMATS_JSON_JSON_MARKS_H
 
